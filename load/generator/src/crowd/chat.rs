@@ -5,8 +5,10 @@ use super::view::View;
 use crate::protocol::socket::{Channel, Message};
 use world::grid::CHUNK;
 
-const MAIL: &str = "mail";
-const TOWN: &str = "town";
+/// The channel of each player.
+pub const MAIL: &str = "mail";
+/// The channel of each chunk.
+pub const TOWN: &str = "town";
 
 /// The subscriptions of one connection.
 #[derive(Debug, Default)]

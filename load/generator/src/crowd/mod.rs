@@ -43,6 +43,7 @@ mod village;
 pub mod visit;
 mod visitor;
 
+pub use chat::{MAIL, TOWN};
 pub use village::{Layout, VILLAGERS, area_of, lay_out, plot};
 
 use crate::population::names::Names;

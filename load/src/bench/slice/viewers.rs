@@ -5,15 +5,16 @@
 
 use super::habits::{LINGER, Pace, READS, TILE_SUBSCRIPTIONS, gateways_per_block, gateways_per_change};
 use super::villages::Villages;
-use client::{Client, LandStream, ReadOptions};
+use client::{Client, FollowedChannel, LandStream, ReadOptions};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use generator::Failure;
-use generator::crowd::VILLAGERS;
+use generator::crowd::{MAIL, TOWN, VILLAGERS};
 use generator::population::rng::Rng;
 use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::time::{Duration, Instant};
 use wire::stream::{Position, Topic};
-use world::{Block, Bucket, ChunkId, FieldId, Rect, Zoom};
+use world::document::Reader;
+use world::{Block, Bucket, ChannelAddress, ChannelHolder, ChunkId, FieldId, Rect, Zoom};
 
 /// Villages that are this many chunks apart share no block of the first zoom level.
 pub const SPACING: usize = 4;
@@ -37,6 +38,7 @@ pub struct Viewers<'a> {
     looks: HashMap<Block, u32>,
     ends: VecDeque<(Instant, Block)>,
     wallets: Vec<client::Following>,
+    channels: Vec<FollowedChannel>,
 }
 
 impl<'a> Viewers<'a> {
@@ -58,6 +60,7 @@ impl<'a> Viewers<'a> {
             looks: HashMap::new(),
             ends: VecDeque::new(),
             wallets: Vec::new(),
+            channels: Vec::new(),
         };
 
         // The first subscription sets the phase of a client's heartbeats, and real gateways have not started together.
@@ -68,6 +71,7 @@ impl<'a> Viewers<'a> {
             let mut wallet = link.player(name.as_str())?.follow();
             wallet.next().await?;
             this.wallets.push(wallet);
+            this.listen(MAIL, ChannelHolder::Player(name)).await?;
         }
 
         for player in (0..villages.players()).step_by(VILLAGERS as usize) {
@@ -85,6 +89,7 @@ impl<'a> Viewers<'a> {
                 let (chunk, seen) = read(link, home.chunk()).await?;
                 this.looks.insert(Block::of_chunk(chunk), 1);
                 this.stream.subscribe(Topic::Chunk(chunk), seen);
+                this.listen(TOWN, ChannelHolder::Chunk(chunk)).await?;
             }
             if rank <= gateways_per_block(gateways) {
                 this.looks.insert(Block::of(zoom(1), home), 1);
@@ -99,6 +104,13 @@ impl<'a> Viewers<'a> {
             this.stream.subscribe(Topic::Tiles(block), None);
         }
         Ok(this)
+    }
+
+    async fn listen(&mut self, name: &str, holder: ChannelHolder) -> Result<(), Failure> {
+        let mut channel = self.link.follow_channel(ChannelAddress { name: name.parse()?, holder }, 0, Reader::Service);
+        channel.next().await?;
+        self.channels.push(channel);
+        Ok(())
     }
 
     /// Pans and zooms until the future is dropped.
