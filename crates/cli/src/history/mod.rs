@@ -11,7 +11,7 @@ use crate::session::with_session;
 pub enum HistoryVerb {
     /// Print the world's events, one JSON object per line, the oldest first
     Events(reading::EventsArgs),
-    /// Show who has the most land, harvest or cheers
+    /// Show who has the most land, harvest or cheers, or leads a ranking that the world declares
     Ranking(reading::RankingArgs),
     /// Run the history service, which keeps the events and the rankings, and sends webhooks
     History(service::ServiceArgs),
