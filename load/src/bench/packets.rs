@@ -98,7 +98,8 @@ impl Capture {
 #[derive(Clone, Copy, Debug)]
 enum Op {
     LoadProtocol,
-    LoadDestination,
+    /// The first byte of the destination's address.
+    LoadNetwork,
     LoadSourcePort,
     LoadDestinationPort,
     Skip(usize),
@@ -112,7 +113,7 @@ impl Op {
     fn encode(self) -> SockFilter {
         match self {
             Self::LoadProtocol => SockFilter::new(0x30, 0, 0, 9),
-            Self::LoadDestination => SockFilter::new(0x20, 0, 0, 16),
+            Self::LoadNetwork => SockFilter::new(0x30, 0, 0, 16),
             Self::LoadSourcePort => SockFilter::new(0x28, 0, 0, 20),
             Self::LoadDestinationPort => SockFilter::new(0x28, 0, 0, 22),
             // The kernel refuses a program that jumps beyond its end.
@@ -133,7 +134,7 @@ fn filter(udp: &[u16], tcp: &[u16]) -> Vec<Op> {
     let datagrams = [accept(Op::LoadDestinationPort, udp), accept(Op::LoadSourcePort, udp), vec![Op::Reject]].concat();
 
     [
-        vec![Op::LoadDestination, Op::SkipIf(Ipv4Addr::LOCALHOST.to_bits()), Op::Reject],
+        vec![Op::LoadNetwork, Op::SkipIf(Ipv4Addr::LOCALHOST.octets()[0].into()), Op::Reject],
         vec![Op::LoadProtocol, Op::SkipIf(IPPROTO_UDP.into()), Op::Skip(datagrams.len())],
         datagrams,
         vec![Op::SkipIf(IPPROTO_TCP.into()), Op::Reject],
@@ -152,7 +153,7 @@ mod tests {
     #[test]
     #[ignore = "needs root"]
     fn only_packets_at_the_listed_ports_count_and_each_once() {
-        let sockets = [(); 3].map(|()| UdpSocket::bind("127.0.0.1:0").unwrap());
+        let sockets = ["127.0.0.1:0", "127.0.1.1:0", "127.0.0.1:0"].map(|address| UdpSocket::bind(address).unwrap());
         let [from, to, _unlisted] = sockets.each_ref().map(|socket| socket.local_addr().unwrap().port());
         assert!(harness::procfs::udp_ports(std::process::id()).unwrap().contains(&to));
         let listeners = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
