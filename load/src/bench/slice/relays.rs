@@ -17,7 +17,7 @@ use std::time::{Duration, Instant};
 use tokio::task::{JoinSet, spawn_local};
 use transport::{ClientEndpoint, ClientReceiver, ClusterCa, ConnId, Event, EventReceiver, Transport, TransportConfig};
 use wire::stream::Topic;
-use wire::{Greeting, Request, RequestBody, Welcome};
+use wire::{Answer, AnswerBody, Greeting, Request, RequestBody, Welcome};
 
 const REAL: NodeId = NodeId(1);
 /// The stand-ins bind late, so their port must be leased. A lease has few ports, so they share one on consecutive loopback addresses.
@@ -56,12 +56,9 @@ impl Relays {
     pub fn start(cluster: &Cluster, shards: u32, count: u32) -> Result<Self, Failure> {
         let profile = Profile::load(&cluster.profile_file())?;
         let authority = ClusterCa::load(&cluster.data().join("ca"), profile.cluster)?;
-
-        // Receipts name the real node. Its stand-in has no shards, or they would make it the leader of all. It must exist, because a
-        // registration reads the account at the node of its receipt.
-        let ids: Vec<_> = (0..=count).map(|nth| NodeId(REAL.0 + nth)).collect();
+        let ids: Vec<_> = (1..=count).map(|nth| NodeId(REAL.0 + nth)).collect();
         let shared = Rc::new(Shared {
-            map: ShardMap::initial(shards, &ids[1..], 1)?,
+            map: ShardMap::initial(shards, &ids, 1)?,
             upstream: ClientEndpoint::new(authority.cert())?,
             real_address: profile.nodes[0].quic.parse()?,
             counts: RefCell::default(),
@@ -150,7 +147,7 @@ impl Shared {
         let welcome = Welcome { node: to.me(), map: self.map.clone(), layout: None, nodes: Vec::new(), ..*real };
         to.send_client(conn, wire::codec::encode_named(&Greeting::Welcome(Box::new(welcome))))?;
         loop {
-            to.send_client(conn, from.recv().await?)?;
+            to.send_client(conn, as_answered_by(to.me(), from.recv().await?)?)?;
         }
     }
 
@@ -166,4 +163,17 @@ impl Shared {
             }
         }
     }
+}
+
+/// Puts a stand-in's id into the receipts of reads. A client takes that node for the shard's leader, and asks it for a new player's account.
+fn as_answered_by(node: NodeId, frame: Bytes) -> Result<Bytes, Failure> {
+    let mut answers = Answer::decode_list(&frame)?;
+    let mut is_changed = false;
+    for answer in &mut answers {
+        if let AnswerBody::Read { receipt, .. } = &mut answer.body {
+            receipt.node = node;
+            is_changed = true;
+        }
+    }
+    Ok(if is_changed { wire::codec::encode(&answers) } else { frame })
 }
