@@ -2,7 +2,7 @@
 
 use placement::PolicyBook;
 
-/// The guide's plan for two million players, rounded.
+/// The guide's plan for two million players on cores of 2 GHz, rounded.
 const PLAYERS_PER_NODE: usize = 14_000;
 const PLAYERS_PER_GATEWAY: usize = 50_000;
 /// With fewer, the planner cannot balance the nodes within a tenth.

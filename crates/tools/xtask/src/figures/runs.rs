@@ -16,7 +16,8 @@ impl Run {
 }
 
 #[rustfmt::skip]
-pub const RUNS: [Run; 20] = [
+pub const RUNS: [Run; 21] = [
+    Run { name: "three", arguments: "bench crowd --nodes 3 --players 5000" },
     Run { name: "crowd", arguments: "bench crowd --players 5000" },
     Run { name: "shards", arguments: "bench crowd --shards 4096 --against-shards 64" },
     Run { name: "idle", arguments: "bench crowd --idle --players 8000" },
