@@ -27,8 +27,10 @@ impl FeatureLevel {
     pub const FIFTH: Self = Self(5);
     /// From this level on, pages of any size travel in fragments.
     pub const SIXTH: Self = Self(6);
+    /// From this level on, leaders erase the lines that no reader may see.
+    pub const SEVENTH: Self = Self(7);
     /// The newest level that this program knows.
-    pub const NEWEST: Self = Self::SIXTH;
+    pub const NEWEST: Self = Self::SEVENTH;
     /// The released name of [`Self::SECOND`].
     #[doc(hidden)]
     pub const LEVELLED: Self = Self::SECOND;
@@ -41,7 +43,8 @@ impl FeatureLevel {
             Self::THIRD => "0.3.0",
             Self::FOURTH => "0.4.0",
             Self::FIFTH => "0.5.0",
-            _ => "0.6.0",
+            Self::SIXTH => "0.6.0",
+            _ => "0.7.0",
         }
     }
 }

@@ -83,13 +83,14 @@ const EXTENDED: &[(&str, usize)] = &[
 ];
 
 /// What each feature level added.
-const LEVELS: [(FeatureLevel, &str); 6] = [
+const LEVELS: [(FeatureLevel, &str); 7] = [
     (FeatureLevel::FIRST, include_str!("../../../engine/shard/formats/1.txt")),
     (FeatureLevel::SECOND, include_str!("../../../engine/shard/formats/2.txt")),
     (FeatureLevel::THIRD, include_str!("../../../engine/shard/formats/3.txt")),
     (FeatureLevel::FOURTH, include_str!("../../../engine/shard/formats/4.txt")),
     (FeatureLevel::FIFTH, include_str!("../../../engine/shard/formats/5.txt")),
     (FeatureLevel::SIXTH, include_str!("../../../engine/shard/formats/6.txt")),
+    (FeatureLevel::SEVENTH, include_str!("../../../engine/shard/formats/7.txt")),
 ];
 
 #[test]

@@ -164,7 +164,7 @@ fn data_goes_on_to_the_next_level_and_what_is_too_new_names_the_program_that_it_
     for (what, names) in [
         (
             "icefarm data 3\nneeds icefarm 0.9.0\nlevel 99\nsomething new\n",
-            "says feature level 99, this program reads up to 6: run icefarm 0.9.0 or later",
+            "says feature level 99, this program reads up to 7: run icefarm 0.9.0 or later",
         ),
         ("icefarm data 4\nneeds icefarm 1.0.0\nsomething new\n", "run icefarm 1.0.0 or later"),
         ("icefarm data 1\n", "run the version that wrote it"),
