@@ -1,6 +1,9 @@
 //! JSON values that the world stores without interpreting them.
 
-use serde::{Deserialize, Serialize};
+use serde::de::{MapAccess, SeqAccess, Visitor};
+use serde::{Deserialize, Deserializer, Serialize};
+use serde_json::Value;
+use std::fmt;
 
 /// The deepest nesting of arrays and objects. Every client can parse that much recursively.
 pub const MAX_DEPTH: usize = 32;
@@ -28,7 +31,7 @@ impl Json {
     /// Checks `text`, and removes its whitespace.
     pub fn parse(text: &str) -> Result<Self, InvalidJson> {
         let compact = compact(text)?;
-        serde_json::from_str::<serde_json::Value>(text).map_err(|error| InvalidJson::Syntax(error.to_string()))?;
+        serde_json::from_str::<Tree>(text).map_err(|error| InvalidJson::Syntax(error.to_string()))?;
         Ok(Self(compact.into()))
     }
 
@@ -74,6 +77,52 @@ impl Json {
     }
 }
 
+/// A [`Value`] that is safe to deserialize from untrusted input.
+///
+/// `Value`'s own `Deserialize` parses the string under the key `$serde_json::private::RawValue` as more JSON, with a fresh limit on
+/// nesting, so 64 kB can overflow the stack. Here no key has a meaning.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Tree(pub Value);
+
+impl<'de> Deserialize<'de> for Tree {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_any(TreeVisitor).map(Self)
+    }
+}
+
+struct TreeVisitor;
+
+macro_rules! visit_scalars {
+    ($($method:ident: $type:ty),*) => {
+        $(fn $method<E>(self, scalar: $type) -> Result<Value, E> {
+            Ok(scalar.into())
+        })*
+    };
+}
+
+impl<'de> Visitor<'de> for TreeVisitor {
+    type Value = Value;
+
+    fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("any valid JSON value")
+    }
+
+    visit_scalars!(visit_bool: bool, visit_i64: i64, visit_u64: u64, visit_f64: f64, visit_str: &str);
+
+    fn visit_unit<E>(self) -> Result<Value, E> {
+        Ok(Value::Null)
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<Value, A::Error> {
+        std::iter::from_fn(|| items.next_element().transpose()).map(|item| item.map(|Tree(value)| value)).collect()
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut members: A) -> Result<Value, A::Error> {
+        let members = std::iter::from_fn(|| members.next_entry::<String, Tree>().transpose());
+        members.map(|member| member.map(|(name, Tree(value))| (name, value))).collect()
+    }
+}
+
 /// Removes the whitespace outside strings, and checks the nesting.
 fn compact(text: &str) -> Result<String, InvalidJson> {
     let mut compact = String::with_capacity(text.len());
@@ -113,6 +162,17 @@ mod tests {
         assert!(nested(MAX_DEPTH).is_ok());
         assert_eq!([nested(MAX_DEPTH + 1), nested(1_000)], [Err(InvalidJson::TooDeep), Err(InvalidJson::TooDeep)]);
         assert!(Json::parse(&format!("\"{}\"", "[".repeat(1_000))).is_ok());
+    }
+
+    #[test]
+    fn the_private_keys_of_serde_json_are_ordinary_keys() {
+        for key in ["$serde_json::private::RawValue", "$serde_json::private::Number"] {
+            for value in [r#""hello""#, r#""[1]""#, "7"] {
+                let text = format!(r#"{{"{key}":{value}}}"#);
+                assert_eq!(Json::parse(&text).unwrap().as_str(), text);
+                assert_eq!(serde_json::from_str::<Tree>(&text).unwrap().0.to_string(), text);
+            }
+        }
     }
 
     #[test]

@@ -13,6 +13,8 @@ use serde::{Deserialize, Deserializer, forward_to_deserialize_any};
 use serde_json::value::RawValue;
 use std::fmt::{self, Display};
 
+pub use world::json::Tree;
+
 /// The member whose `null` has a meaning: it removes a document.
 const DOCUMENT_VALUE: &str = "value";
 /// From 2^53 on, the writer may have rounded a number.

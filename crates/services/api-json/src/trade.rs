@@ -3,10 +3,10 @@
 use crate::{Receipt, lenient, schemas};
 use client::{Error, Reply};
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 use ts_rs::TS;
 use utoipa::ToSchema;
 use world::grid::{GRID, GridError};
+use world::json::Tree;
 use world::{Acorns, Bargain, FieldId};
 
 /// What one side gives: fields, with everything on them, and acorns.
@@ -40,7 +40,7 @@ impl From<&world::Goods> for Goods {
 
 /// A field, written as `[x, y]`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(into = "(u32, u32)", try_from = "Value")]
+#[serde(into = "(u32, u32)", try_from = "Tree")]
 pub struct Coordinates(pub FieldId);
 
 impl From<Coordinates> for (u32, u32) {
@@ -49,11 +49,11 @@ impl From<Coordinates> for (u32, u32) {
     }
 }
 
-impl TryFrom<Value> for Coordinates {
+impl TryFrom<Tree> for Coordinates {
     type Error = String;
 
     /// Takes any value, so that the error can name it.
-    fn try_from(value: Value) -> Result<Self, String> {
+    fn try_from(Tree(value): Tree) -> Result<Self, String> {
         let number = |nth: usize| value[nth].as_u64().or_else(|| lenient::whole(value[nth].as_f64()?));
         match (number(0), number(1), value.get(2)) {
             (Some(x), Some(y), None) => {

@@ -7,7 +7,6 @@ use crate::webhook_file::{self, Start, Webhook};
 use client::Client;
 use history::{Consumer, DatabaseFault};
 use outbound::SignedMessage;
-use serde_json::json;
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -27,6 +26,14 @@ const LONGEST_PAUSE: Duration = Duration::from_mins(5);
 /// The shortest time between two saves of a cursor. After a crash, the events since the last save are sent again.
 const SAVE_INTERVAL: Duration = Duration::from_secs(1);
 const PAGE_EVENTS: u32 = 32;
+
+/// The body of a delivery.
+#[derive(serde::Serialize)]
+struct Payload {
+    data: api_json::Event,
+    timestamp: String,
+    r#type: &'static str,
+}
 
 /// Runs the webhooks until the feed fails.
 pub async fn serve(client: &Client, shared: &Arc<SharedFeed>) -> Result<Infallible, history::Error> {
@@ -263,8 +270,8 @@ impl Sender<'_> {
         let time = chrono::DateTime::from_timestamp_millis(event.time.0.cast_signed()).unwrap_or_default();
         let timestamp = time.to_rfc3339_opts(chrono::SecondsFormat::Millis, true);
         let data = api_json::Event::new(event, &self.client.rules());
-        let body = json!({ "type": event.event.kind.word(), "timestamp": timestamp, "data": data });
-        SignedMessage { id: event.id.to_string(), body: body.to_string() }
+        let body = serde_json::to_string(&Payload { data, timestamp, r#type: event.event.kind.word() });
+        SignedMessage { id: event.id.to_string(), body: body.expect("an event has a JSON form") }
     }
 
     /// Tells the receiver that it will not get some events before `cursor`.

@@ -1,5 +1,6 @@
 //! Requests to a provider, bounded in time and size.
 
+use api_json::lenient::{self, Tree};
 use outbound::{LazyClient, with_causes, with_proxy};
 use reqwest::header::ACCEPT;
 use reqwest::{Client, RequestBuilder, StatusCode};
@@ -46,7 +47,7 @@ pub async fn send(request: RequestBuilder) -> Result<Answer, String> {
         body.ok_or_else(|| format!("the response of {} has more than {MAX_RESPONSE_BYTES} bytes", response.url()))?;
     Ok(Answer {
         status: response.status(),
-        body: serde_json::from_slice(api_json::lenient::trim(&body)).unwrap_or_default(),
+        body: serde_json::from_slice::<Tree>(lenient::trim(&body)).unwrap_or_default().0,
     })
 }
 

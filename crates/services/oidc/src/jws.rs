@@ -1,5 +1,6 @@
 //! Signed tokens in the compact form (RFC 7515), and the public keys that verify them (RFC 7517).
 
+use api_json::lenient::Tree;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use ring::signature::{self, RsaParameters, RsaPublicKeyComponents, UnparsedPublicKey, VerificationAlgorithm};
@@ -113,7 +114,7 @@ pub struct Signed<'a> {
 
 impl<'a> Jws<'a> {
     pub fn parse(text: &'a str) -> Result<Self, String> {
-        let object = |part: &str| serde_json::from_slice(&decode(part)?).ok().filter(Value::is_object);
+        let object = |part: &str| Some(serde_json::from_slice::<Tree>(&decode(part)?).ok()?.0).filter(Value::is_object);
         let parts = text.rsplit_once('.').and_then(|(signed, signature)| {
             let (header, claims) = signed.split_once('.')?;
             Some((signed, object(header)?, object(claims)?, decode(signature)?))

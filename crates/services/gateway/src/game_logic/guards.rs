@@ -25,10 +25,20 @@ struct Question {
     verb: &'static str,
     player: PlayerName,
     field: Option<[u32; 2]>,
-    arguments: Value,
+    arguments: Arguments,
     #[serde(skip_serializing_if = "Option::is_none")]
     trade: Option<api_json::Trade>,
     acquires: Vec<Acquisition>,
+}
+
+/// A command's arguments, as the player has named them.
+#[derive(Serialize)]
+#[serde(untagged)]
+enum Arguments {
+    /// The names and numbers of a built-in verb.
+    Verb(Value),
+    /// A line must not become a [`Value`], which would sort its keys and round its numbers.
+    Post { channel: api_json::Channel, value: api_json::JsonValue },
 }
 
 /// What it gets for a guard with `batch = true`.
@@ -208,9 +218,8 @@ impl Ruling {
     }
 }
 
-/// The command's arguments, as the player has named them.
-fn arguments(command: &Command, rules: &RuleBook) -> Value {
-    match *command {
+fn arguments(command: &Command, rules: &RuleBook) -> Arguments {
+    Arguments::Verb(match *command {
         Command::Claim { character, .. } => json!({ "character": api_json::character_name(rules, character) }),
         Command::Plant { crop, .. } => json!({ "crop": api_json::crop_name(rules, crop) }),
         Command::Build { building, .. } => json!({ "building": api_json::building_name(rules, building) }),
@@ -223,10 +232,10 @@ fn arguments(command: &Command, rules: &RuleBook) -> Value {
             _ => json!({}),
         },
         Command::Post(ref post) => {
-            json!({ "channel": api_json::Channel::from(&post.channel), "value": api_json::JsonValue(post.value.clone()) })
+            return Arguments::Post { channel: (&post.channel).into(), value: api_json::JsonValue(post.value.clone()) };
         }
         _ => json!({}),
-    }
+    })
 }
 
 /// Every field that the command would give to somebody. `trade` is the offer that it accepts.

@@ -17,12 +17,14 @@ use axum::http::{HeaderMap, Method, StatusCode};
 use axum::response::{IntoResponse, Response};
 use axum::routing::post;
 use futures_util::FutureExt;
-use serde_json::{Map, Value};
+use serde_json::Value;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use utoipa::Modify;
 use utoipa::openapi::request_body::{RequestBody, RequestBodyBuilder};
 use utoipa::openapi::schema::{ArrayBuilder, Object, ObjectBuilder, SchemaType, Type};
 use utoipa::openapi::{Content, OpenApi, Ref, RefOr, Required};
+use world::json::Tree;
 use world::{FieldId, Verb};
 
 /// Stands for the verb in the OpenAPI document until [`Verbs`] expands it.
@@ -145,7 +147,7 @@ async fn submit_each(
     State(state): State<Arc<CommandState>>,
     headers: HeaderMap,
     (IdempotencyKey(key), session): (IdempotencyKey, ClientSession),
-    Body(mut body): Body<Map<String, Value>>,
+    Body(mut body): Body<BTreeMap<String, Tree>>,
 ) -> Result<Response, Problem> {
     let client = state.cluster.client()?;
     let player = state.auth.require_player(&headers).await?;
@@ -165,23 +167,23 @@ async fn submit_each(
 /// The key of the fields in a body that names many.
 const FIELDS: &str = "fields";
 
-fn fields(named: Option<Value>) -> Result<Vec<FieldId>, Problem> {
+fn fields(named: Option<Tree>) -> Result<Vec<FieldId>, Problem> {
     let missing = || Problem::bad_request("the body: `fields` lists the fields, like [[30980, 8190], [30981, 8190]]");
-    let named = named.filter(Value::is_array).ok_or_else(missing)?;
+    let named = named.map(|Tree(named)| named).filter(Value::is_array).ok_or_else(missing)?;
     let pairs: Vec<api_json::Coordinates> = serde_json::from_value(named).map_err(invalid_body)?;
     commands::check_field_count(pairs.len())?;
     Ok(pairs.into_iter().map(|pair| pair.0).collect())
 }
 
 /// Parses the verb's argument. A misspelt key is refused, so that it does not pass for an omitted one.
-fn arguments(verb: Verb, body: Map<String, Value>, takes_version: bool) -> Result<Arguments, Problem> {
+fn arguments(verb: Verb, body: BTreeMap<String, Tree>, takes_version: bool) -> Result<Arguments, Problem> {
     let takes = Argument::of(verb).map(Argument::name);
     let is_taken = |name: &str| Some(name) == takes || takes_version && name == Arguments::VERSION;
     if let Some(other) = body.keys().find(|name| !is_taken(name)) {
         let takes = takes.map_or_else(|| "nothing".to_owned(), |takes| format!("`{takes}`"));
         return Err(Problem::bad_request(format!("the body: {verb} takes {takes}, not `{other}`")));
     }
-    serde_json::from_value(Value::Object(body)).map_err(invalid_body)
+    serde_json::from_value(body.into_iter().map(|(name, Tree(value))| (name, value)).collect()).map_err(invalid_body)
 }
 
 /// Copies the descriptions of [`submit`] and [`submit_each`] for each verb, with its own operation id and body.
