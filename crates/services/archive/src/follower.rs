@@ -287,7 +287,7 @@ fn record(restored: &mut Restored, Entry { shard, value, batch, .. }: &Entry) ->
     if let Some(game) = restored.state.game_mut() {
         game.land_mut().record_events();
     }
-    apply_in_memory(restored, value, batch.as_ref());
+    apply_in_memory(*shard, restored, value, batch.as_ref());
 
     let Restored { slot, state } = restored;
     let mut events = state.game_mut().map(Game::land_mut).map(land::Land::take_events).unwrap_or_default();

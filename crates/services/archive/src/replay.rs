@@ -200,7 +200,7 @@ impl Replay {
 
         batch.iter().try_for_each(|batch| self.load_pages_of(shard, batch))?;
         self.count_log(shard, value.len());
-        apply_in_memory(self.get_mut(shard)?, value, batch.as_ref());
+        apply_in_memory(shard, self.get_mut(shard)?, value, batch.as_ref());
         self.finish_slot(shard).map(|()| None)
     }
 
@@ -442,13 +442,18 @@ pub(crate) fn check_level(level: FeatureLevel) -> Result<(), Error> {
 }
 
 /// The first half of [`Replay::apply`], which touches nothing but the shard. `batch` is that of `value`, and its pages are loaded.
-pub(crate) fn apply_in_memory(Restored { slot, state }: &mut Restored, value: &Value, batch: Option<&Batch>) {
+pub(crate) fn apply_in_memory(
+    shard: ShardId,
+    Restored { slot, state }: &mut Restored,
+    value: &Value,
+    batch: Option<&Batch>,
+) {
     *slot = slot.next();
     if let Value::Reconfigure(next) = value {
         state.configure(*slot, next.clone());
     }
     if let Some(batch) = batch {
-        state.apply(*slot, batch);
+        state.apply_as(shard, *slot, batch);
     }
 }
 

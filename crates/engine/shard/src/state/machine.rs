@@ -219,7 +219,7 @@ impl StateMachine {
     /// Applies a batch that [`StateMachine::next`] has returned.
     pub fn apply(&mut self, &Chosen { slot, ref batch, ref bytes }: &Chosen) -> Applied {
         let had_game = self.game().is_some();
-        let applied = self.state.apply(slot, batch);
+        let applied = self.state.apply_as(self.shard, slot, batch);
         if let Some(game) = self.state.game.as_mut().filter(|_| !had_game) {
             game.reseed(self.hash_seed);
         }

@@ -32,10 +32,11 @@ use crate::refusals::{MOVED, OVERLOADED};
 use crate::submitter::Submitter;
 use directory::StoredDirectory;
 use paxos::{Configuration, Slot};
-use placement::JobId;
+use placement::{JobId, ShardId};
 use primitives::part::{Part, Size};
 use primitives::{Bucket, FeatureLevel, Millis};
 use std::collections::BTreeSet;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use wire::{ClientId, Ticket};
 use wire::{Directory, Order, OrderError, Refusal};
 
@@ -192,6 +193,16 @@ impl State {
     /// Applies the configuration change that was chosen at `slot`.
     pub fn configure(&mut self, slot: Slot, next: Box<Configuration>) {
         (self.configuration, self.since) = (Some(next), slot);
+    }
+
+    /// Like [`State::apply`], and a panic names the slot of `shard` that causes it. Such a slot stops every replica, at every start.
+    pub fn apply_as(&mut self, shard: ShardId, slot: Slot, batch: &Batch) -> Applied {
+        // The panic goes on, so nobody sees the state that it has left.
+        catch_unwind(AssertUnwindSafe(|| self.apply(slot, batch))).unwrap_or_else(|cause| {
+            let cause = cause.downcast_ref::<String>().map(String::as_str).or(cause.downcast_ref::<&str>().copied());
+            let (seconds, cause) = (batch.time.0 / 1_000, cause.unwrap_or("no message"));
+            panic!("shard {shard} cannot apply slot {slot} of Unix time {seconds}: {cause}")
+        })
     }
 
     /// Applies the batch that was chosen at `slot`. Its pages must be in memory.

@@ -171,3 +171,18 @@ fn every_part_survives_checkpoints_restores_splits_and_merges() {
     largest.retain(|_, bytes| *bytes == 0);
     assert!(largest.is_empty(), "the workload never fills {:?}", largest.keys());
 }
+
+#[test]
+#[should_panic(expected = "shard 7 cannot apply slot ")]
+fn a_panic_in_apply_names_the_shard_and_the_slot() {
+    let (mut workload, mut plain, mut evicted) = (Workload::new(0), Stored::default(), Stored::default());
+    for slot in (1..=STEPS).map(Slot) {
+        let batch = workload.next(slot, &plain.state);
+        plain.apply(slot, &batch);
+
+        // Nothing loads the pages that a batch needs.
+        evicted.state.apply_as(ShardId(7), slot, &batch);
+        evicted.checkpoint(slot);
+        evicted.evict_all();
+    }
+}
