@@ -325,7 +325,7 @@ impl<'a> Archiver<'a> {
         self.chain.flush(self.store).await?;
         self.hold(Vec::new(), HOLD_MS).await;
         self.bases += 1;
-        let first_pack = PackId { start: self.chain.next(), writer: self.id, number: self.bases << 32 };
+        let first_pack = PackId::first(self.chain.next(), self.id, self.bases, self.nodes.now());
         let mut upload =
             pin!(base::upload((self.nodes, self.store), self.source, self.chain.summary().base, first_pack));
         let uploaded = loop {

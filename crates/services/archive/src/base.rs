@@ -49,7 +49,10 @@ pub(crate) async fn upload(
     }
     let previous = match chain::read_base(store, previous).await {
         Err(error) if error.is_damage() => BTreeMap::new(),
-        read => read?.into_iter().map(|base| (base.shard, base.layers)).collect(),
+        read => {
+            let is_recent = |base: &ShardBase| base.blocks().all(|block| block.pack.period() == first_pack.period());
+            read?.into_iter().filter(is_recent).map(|base| (base.shard, base.layers)).collect()
+        }
     };
     let mut packs = Packs { reader: PackReader::new(store), writer: PackWriter::new(store, first_pack) };
     let uploaded = upload_shards((nodes, source), survey, lineage, previous, &mut packs).await;

@@ -162,11 +162,24 @@ pub(crate) struct PackId {
     /// The number of the next record at the time when the base was begun.
     pub start: u64,
     pub writer: u64,
-    /// Counts the writer's packs.
+    /// Counts the writer's packs. The highest 16 bits are the [period](PackId::period).
     pub number: u64,
 }
 
+/// A base shares only the packs of its own period, so what the world has erased leaves the archive with the bases of a week.
+const PERIOD_MS: u64 = 6 * 24 * 3_600_000;
+
 impl PackId {
+    /// The first pack of the `nth` base of `writer`, which begins at `now` and before the record `start`.
+    pub fn first(start: u64, writer: u64, nth: u64, now: Millis) -> Self {
+        Self { start, writer, number: ((now.0 / PERIOD_MS) << 48).wrapping_add(nth << 32) }
+    }
+
+    /// The period in which the pack's base began; 0 before version 0.7.0.
+    pub fn period(self) -> u64 {
+        self.number >> 48
+    }
+
     pub fn path(self) -> String {
         format!("{PACKS}/{:012}-{:016x}-{}", self.start, self.writer, self.number)
     }

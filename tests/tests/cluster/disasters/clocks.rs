@@ -63,3 +63,26 @@ fn a_history_service_whose_clock_is_a_year_ahead_keeps_its_events() {
     ahead.wait_stderr("following the cluster");
     assert_eq!(events(&cli, ""), before);
 }
+
+#[test]
+#[ignore = "needs faketime"]
+fn a_base_shares_no_pack_with_one_that_is_a_week_older() {
+    let mut cluster = Cluster::start("weekly-base", SINGLE);
+    let cli = cluster.cli();
+    claim_nth(&cluster, "sid", 0);
+    let packs_of_a_new_base = || -> Vec<_> {
+        let _ = cli.words("admin backup create archive").expect(0);
+        cli.json("admin backup prune archive --keep 0s", 0);
+        let folder = cli.command().get_current_dir().expect("the test's folder").join("archive/pages");
+        must(fs::read_dir(folder)).map(|pack| must(pack).file_name()).collect()
+    };
+    let first = packs_of_a_new_base();
+    assert!(packs_of_a_new_base().contains(&first[0]));
+
+    cluster.down();
+    let mut later = cluster.node_command(N1);
+    later.envs(clock::shifted("+7d"));
+    must(cluster.start_node(N1, later));
+    cluster.wait_ready(&[N1], LONG);
+    assert!(packs_of_a_new_base().iter().all(|pack| !first.contains(pack)));
+}
