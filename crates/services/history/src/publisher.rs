@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use wire::history::EventId;
 use world::access::{AccessEntry, AccessRecord};
-use world::{AccountStatus, ErrandId, EventKind, FeatureLevel, WorldEvent};
+use world::{AccountStatus, ErrandId, EventKind, FeatureLevel, PlayerName, WorldEvent};
 use xxhash_rust::xxh3::xxh3_128;
 
 /// A node that does not answer may have the slots that the others lack. A new base loses events, so it waits this long for the node.
@@ -58,6 +58,8 @@ pub struct Publisher<'a> {
     synced: Option<Duration>,
     /// When a complete round began, and the trades that it has left open. A trade is acknowledged before its outcome is in the logs.
     unsettled: Option<(Duration, BTreeSet<ErrandId>)>,
+    /// The deleted players, as of the world's slots.
+    deleted: BTreeSet<PlayerName>,
 }
 
 impl<'a> Publisher<'a> {
@@ -79,7 +81,18 @@ impl<'a> Publisher<'a> {
         // An operator empties a store of checkpoints that is damaged.
         let follower = follower.transpose()?.filter(|follower| follower.world().shards().next().is_some());
         let checkpointed = nodes.elapsed();
-        Ok(Self { nodes, feed, config, follower, checkpointed, gap_since: None, synced: None, unsettled: None })
+        let deleted = follower.iter().flat_map(|it| players_with(it.world(), AccountStatus::is_deleted)).collect();
+        Ok(Self {
+            nodes,
+            feed,
+            config,
+            follower,
+            checkpointed,
+            gap_since: None,
+            synced: None,
+            unsettled: None,
+            deleted,
+        })
     }
 
     /// The feed has everything that was acknowledged before this time of [`Nodes::elapsed`].
@@ -112,6 +125,7 @@ impl<'a> Publisher<'a> {
             cluster: self.config.cluster,
             nodes: self.nodes,
             rows: Vec::new(),
+            deleted: &mut self.deleted,
             workers: self.config.workers,
             commit_events: self.config.commit_events,
         };
@@ -197,11 +211,8 @@ impl<'a> Publisher<'a> {
             stored: now,
             event: WorldEvent::new(EventKind::Gap),
         });
-        let hidden =
-            lands.iter().flat_map(|land| land.access().after(0)).filter_map(|AccessRecord { entry, .. }| match entry {
-                AccessEntry::Player(player, standing) => (standing.status != AccountStatus::Active).then_some(player),
-                AccessEntry::Token(_) | AccessEntry::ExpiringToken(..) | AccessEntry::Horizon(_) => None,
-            });
+        let hidden = players_with(world, |status| status != AccountStatus::Active);
+        self.deleted = players_with(world, AccountStatus::is_deleted).collect();
         let head = Head {
             source: Some(source),
             has_base: true,
@@ -214,6 +225,15 @@ impl<'a> Publisher<'a> {
         (self.follower, self.gap_since) = (Some(follower), None);
         Ok(())
     }
+}
+
+/// The players on the access list whose status `matches`.
+fn players_with(world: &Replay, matches: fn(AccountStatus) -> bool) -> impl Iterator<Item = PlayerName> {
+    let records = world.lands().into_iter().flat_map(|land| land.access().after(0));
+    records.filter_map(move |AccessRecord { entry, .. }| match entry {
+        AccessEntry::Player(player, standing) => matches(standing.status).then_some(player),
+        AccessEntry::Token(_) | AccessEntry::ExpiringToken(..) | AccessEntry::Horizon(_) => None,
+    })
 }
 
 /// A shard whose published events `world` does not have yet.
@@ -274,6 +294,7 @@ struct Sink<'a> {
     cluster: ClusterId,
     nodes: &'a dyn Nodes,
     rows: Vec<Row>,
+    deleted: &'a mut BTreeSet<PlayerName>,
     workers: Option<&'a dyn Workers>,
     commit_events: usize,
     is_head_changed: bool,
@@ -287,7 +308,8 @@ impl EventSink for Sink<'_> {
         self.head.lineage.clone_from(lineage);
     }
 
-    fn push(&mut self, applied: AppliedSlot, events: Vec<WorldEvent>) {
+    fn push(&mut self, applied: AppliedSlot, mut events: Vec<WorldEvent>) {
+        withhold_hidden_lines(self.deleted, &mut events);
         let AppliedSlot { shard, slot, time, level } = applied;
         if events.is_empty() || self.head.published.get(&shard) >= Some(&slot) {
             return;
@@ -315,9 +337,35 @@ impl EventSink for Sink<'_> {
     }
 }
 
+/// Adds the deletions among `events` to `deleted`, and removes the quotations of those players' lines. A line can be reported between the
+/// deletion of its author and its purge.
+fn withhold_hidden_lines(deleted: &mut BTreeSet<PlayerName>, events: &mut [WorldEvent]) {
+    for event in events {
+        if event.kind == EventKind::Deleted {
+            deleted.extend(event.player);
+        } else if event.line.is_some() && event.quoted_player().is_some_and(|author| deleted.contains(&author)) {
+            *event = event.clone().without_value();
+        }
+    }
+}
+
 fn append(feed: &Feed, head: &mut Head, rows: &mut Vec<Row>, workers: Option<&dyn Workers>) -> Result<(), Error> {
     feed.append_with(std::mem::take(head), rows, workers)?;
     rows.clear();
     *head = feed.head();
     Ok(())
+}
+
+#[test]
+fn a_report_after_the_authors_deletion_is_stored_without_its_text() {
+    use world::channel::{ChannelAddress, ChannelHolder, Line, Stamp};
+
+    let sid: PlayerName = "sid".parse().unwrap();
+    let mail = ChannelAddress { name: "mail".parse().unwrap(), holder: ChannelHolder::Player(sid) };
+    let line = Line::new(Stamp { number: 1, time: world::Millis(0) }, Some(sid), world::Json::parse("7").unwrap());
+    let report = WorldEvent::of_line(EventKind::LineReported, None, mail, line);
+
+    let mut events = [report.clone(), WorldEvent::of(EventKind::Deleted, sid), report.clone()];
+    withhold_hidden_lines(&mut BTreeSet::new(), &mut events);
+    assert_eq!([&events[0], &events[2]], [&report, &report.clone().without_value()]);
 }
