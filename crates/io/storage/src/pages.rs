@@ -125,6 +125,10 @@ pub trait Pages {
     /// Reads one page.
     fn page(&self, shard: ShardId, key: &[u8]) -> Result<Option<Bytes>, PagesError>;
 
+    /// Reads about `max_bytes` of the latest checkpoint's pages that follow the key `after`, in order: at least one, if there is any. `None`
+    /// while the shard [is splitting](Pages::is_splitting), or has no checkpoint.
+    fn scan(&self, shard: ShardId, after: &[u8], max_bytes: usize) -> Result<Option<Vec<(Bytes, Bytes)>>, PagesError>;
+
     /// All shards that have a checkpoint, and its slot, ascending.
     fn shards(&self) -> Result<Vec<(ShardId, Slot)>, PagesError>;
 

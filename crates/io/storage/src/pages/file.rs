@@ -240,6 +240,31 @@ impl FilePages {
     }
 }
 
+impl FilePages {
+    /// The latest checkpoint of `shard`, as of now.
+    fn checkpoint(&self, shard: ShardId) -> Result<Option<PinnedCheckpoint>, PagesError> {
+        let found = self.read(|database| {
+            let transaction = database.begin_read()?;
+            let head = transaction.open_table(HEADS)?.get(shard.0)?.map(|value| value.value().to_vec());
+            Ok(head.map(|head| (head, transaction)))
+        })?;
+        let Some((head, transaction)) = found else { return Ok(None) };
+        let Head { slot, generation, rest: head, .. } = self.head(shard, &head)?;
+        Ok(Some(PinnedCheckpoint { shard, slot, head, generation, transaction }))
+    }
+
+    fn read_part(
+        &self,
+        checkpoint: &PinnedCheckpoint,
+        after: Option<&[u8]>,
+        max_bytes: usize,
+    ) -> Result<CheckpointPart, PagesError> {
+        let part =
+            guarded(|| checkpoint.part(after, max_bytes)).map_err(|fault| fault.into_error("read", &self.path))?;
+        part.ok_or_else(|| self.damaged(format!("the checksum of a page of shard {}", checkpoint.shard)))
+    }
+}
+
 impl Pages for FilePages {
     fn commit(&mut self, deltas: &[CheckpointDelta]) -> Result<(), PagesError> {
         self.reopen()?;
@@ -365,6 +390,11 @@ impl Pages for FilePages {
         }
     }
 
+    fn scan(&self, shard: ShardId, after: &[u8], max_bytes: usize) -> Result<Option<Vec<(Bytes, Bytes)>>, PagesError> {
+        let checkpoint = self.checkpoint(shard)?.filter(|_| !self.is_splitting(shard));
+        checkpoint.map(|checkpoint| Ok(self.read_part(&checkpoint, Some(after), max_bytes)?.pages)).transpose()
+    }
+
     fn shards(&self) -> Result<Vec<(ShardId, Slot)>, PagesError> {
         Ok(self.heads()?.into_iter().map(|(shard, head)| (shard, head.slot)).collect())
     }
@@ -379,18 +409,12 @@ impl Pages for FilePages {
 
     fn pin(&mut self, shard: ShardId) -> Result<Option<Slot>, PagesError> {
         self.finish_splits([shard])?;
-        let found = self.read(|database| {
-            let transaction = database.begin_read()?;
-            let head = transaction.open_table(HEADS)?.get(shard.0)?.map(|value| value.value().to_vec());
-            Ok(head.map(|head| (head, transaction)))
-        })?;
-        let Some((head, transaction)) = found else { return Ok(None) };
-        let Head { slot, generation, rest: head, .. } = self.head(shard, &head)?;
+        let Some(checkpoint @ PinnedCheckpoint { slot, .. }) = self.checkpoint(shard)? else { return Ok(None) };
         self.pinned.retain(|pinned| pinned.shard != shard || pinned.slot != slot);
         if self.pinned.len() >= MAX_PINNED {
             self.pinned.pop_front();
         }
-        self.pinned.push_back(PinnedCheckpoint { shard, slot, head, generation, transaction });
+        self.pinned.push_back(checkpoint);
         Ok(Some(slot))
     }
 
@@ -410,14 +434,13 @@ impl Pages for FilePages {
             return Ok(None);
         };
         let pinned = self.pinned.remove(at).expect("found just now");
-        let read = guarded(|| pinned.part(after, max_bytes)).map_err(|fault| fault.into_error("read", &self.path));
-        if matches!(&read, Ok(Some(CheckpointPart { last: true, .. }))) {
+        let read = self.read_part(&pinned, after, max_bytes);
+        if matches!(&read, Ok(CheckpointPart { last: true, .. })) {
             self.pinned.push_front(pinned);
         } else {
             self.pinned.push_back(pinned);
         }
-        let part = read?;
-        part.map(Some).ok_or_else(|| self.damaged(format!("the checksum of a page of shard {shard}")))
+        read.map(Some)
     }
 
     fn stage(

@@ -149,6 +149,28 @@ impl MemoryPages {
     }
 }
 
+impl MemoryPages {
+    fn read_part(
+        &self,
+        shard: ShardId,
+        stored: &Checkpoint,
+        after: Option<&[u8]>,
+        max_bytes: usize,
+    ) -> Result<CheckpointPart, PagesError> {
+        let from = after.map_or(Bound::Unbounded, |key| Bound::Excluded(Bytes::copy_from_slice(key)));
+        let mut rest = stored.pages.range((from, Bound::Unbounded)).peekable();
+        let (mut pages, mut bytes) = (Vec::new(), 0);
+        while let Some((key, value)) =
+            rest.next_if(|(key, value)| pages.is_empty() || bytes + key.len() + value.len() <= max_bytes)
+        {
+            self.intact(shard, key)?;
+            bytes += key.len() + value.len();
+            pages.push((key.clone(), value.clone()));
+        }
+        Ok(CheckpointPart { head: stored.head.clone(), pages, last: rest.peek().is_none() })
+    }
+}
+
 impl Pages for MemoryPages {
     fn commit(&mut self, deltas: &[CheckpointDelta]) -> Result<(), PagesError> {
         self.write(deltas)?;
@@ -247,6 +269,12 @@ impl Pages for MemoryPages {
         Ok(self.merged.clone())
     }
 
+    fn scan(&self, shard: ShardId, after: &[u8], max_bytes: usize) -> Result<Option<Vec<(Bytes, Bytes)>>, PagesError> {
+        self.check()?;
+        let stored = self.shards.get(&shard);
+        stored.map(|stored| Ok(self.read_part(shard, stored, Some(after), max_bytes)?.pages)).transpose()
+    }
+
     fn pin(&mut self, shard: ShardId) -> Result<Option<Slot>, PagesError> {
         self.check()?;
         let Some(found) = self.shards.get(&shard) else { return Ok(None) };
@@ -274,18 +302,7 @@ impl Pages for MemoryPages {
         let Some(at) = self.pinned.iter().position(|(of, stored)| *of == shard && stored.slot == slot) else {
             return Ok(None);
         };
-        let (_, stored) = &self.pinned[at];
-        let from = after.map_or(Bound::Unbounded, |key| Bound::Excluded(Bytes::copy_from_slice(key)));
-        let mut rest = stored.pages.range((from, Bound::Unbounded)).peekable();
-        let (mut pages, mut bytes) = (Vec::new(), 0);
-        while let Some((key, value)) =
-            rest.next_if(|(key, value)| pages.is_empty() || bytes + key.len() + value.len() <= max_bytes)
-        {
-            self.intact(shard, key)?;
-            bytes += key.len() + value.len();
-            pages.push((key.clone(), value.clone()));
-        }
-        let part = CheckpointPart { head: stored.head.clone(), pages, last: rest.peek().is_none() };
+        let part = self.read_part(shard, &self.pinned[at].1, after, max_bytes)?;
         let read = self.pinned.remove(at).expect("found just now");
         if part.last {
             self.pinned.push_front(read);

@@ -96,6 +96,7 @@ macro_rules! on_both {
 
 on_both! {
     a_new_store_is_empty
+    a_scan_returns_the_shards_next_pages_and_at_least_one
     deltas_of_several_shards_load_with_the_needed_prefix_of_each_page
     a_later_delta_replaces_the_head_and_changes_and_removes_pages
     a_delta_that_goes_back_fails_the_whole_commit
@@ -502,4 +503,14 @@ fn a_process_killed_at_any_commit_leaves_the_last_committed_checkpoint() {
             (Slot(slot), bytes(&slot.to_string()), vec![(bytes("p"), bytes(&value))])
         );
     }
+}
+
+fn a_scan_returns_the_shards_next_pages_and_at_least_one(backend: &mut dyn Backend) {
+    let pages = [("a", Some("1")), ("b", Some("22")), ("c", Some("333"))];
+    backend.store(&[cut(1, 1, "head", &pages), cut(2, 1, "head", &[("d", Some("4"))])]);
+
+    let mut scan = |shard, after: &str, max| backend.pages().scan(ShardId(shard), after.as_bytes(), max).unwrap();
+    assert_eq!(keys(&scan(1, "a", 100).unwrap()), [bytes("b"), bytes("c")]);
+    assert_eq!(keys(&scan(1, "a", 0).unwrap()), [bytes("b")]);
+    assert_eq!([scan(1, "c", 100), scan(3, "", 100)], [Some(Vec::new()), None]);
 }
