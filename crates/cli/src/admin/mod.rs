@@ -14,6 +14,7 @@
 //! | `players`, `keyed`, `audit_log` | moderation and tokens; grant, charge, take and spoil; the audit log |
 //! | `rotate` | key rotation |
 //! | `backup` | backup, restore, and recovery without a majority |
+//! | `rollback` | announces that the cluster has gone back to a copy of its disks |
 //! | `verify_replicas` | compares the replicas of a running cluster |
 //! | `verify_data`, `adopt` | work on the data directories of stopped nodes |
 //! | `query`, `node_health`, `places`, `diff`, `consequences` | helpers of the above |
@@ -39,6 +40,7 @@ mod query;
 mod regions;
 mod repair;
 mod replica;
+mod rollback;
 mod rolling_restart;
 mod rotate;
 mod rules;
@@ -180,6 +182,11 @@ pub enum AdminVerb {
         #[arg(long)]
         yes: bool,
     },
+    /// Tell the running cluster that it has gone back to a copy of all its disks, so that no number is used twice and clients start over
+    #[command(
+        after_help = "Example:\n  icefarm admin announce-rollback\n\nSee \"Copies of data directories\" in docs/operations.md."
+    )]
+    AnnounceRollback,
     /// Change the rules of the running world
     #[command(subcommand)]
     Rules(RulesVerb),
@@ -353,6 +360,7 @@ async fn run_connected(session: &Session<'_>, verb: AdminVerb) -> Result<(), Fai
         AdminVerb::Rules(RulesVerb::Apply { file, dry_run }) => rules::apply(session, &file, dry_run).await,
         AdminVerb::Policy(PolicyVerb::Show) => policy::show(session).await,
         AdminVerb::Policy(PolicyVerb::Apply { file, dry_run }) => policy::apply(session, &file, dry_run).await,
+        AdminVerb::AnnounceRollback => rollback::announce(session).await,
         AdminVerb::Upgrade(verb) => upgrade::run(session, verb).await,
         AdminVerb::Verify { data: None } => verify_replicas::run(session).await,
         AdminVerb::Verify { .. }

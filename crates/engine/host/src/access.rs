@@ -20,15 +20,21 @@ pub(crate) struct AccessCopy {
     emitted: u64,
     /// Whether a pull was sent in this round of probes. One suffices, however many peers are ahead.
     is_pulling: bool,
+    has_new_deletion: bool,
 }
 
 impl AccessCopy {
     pub fn new(list: AccessList) -> Self {
-        Self { emitted: list.version(), list, is_pulling: false }
+        Self { emitted: list.version(), list, is_pulling: false, has_new_deletion: false }
     }
 
     pub fn list(&self) -> &AccessList {
         &self.list
+    }
+
+    /// Whether a deletion has begun or ended since the last call.
+    pub fn poll_deletion(&mut self) -> bool {
+        std::mem::take(&mut self.has_new_deletion)
     }
 
     /// Announces the version. An empty list, as below feature level 3, sends nothing.
@@ -76,8 +82,10 @@ impl AccessCopy {
         for record in records {
             if record.seq > self.list.version() {
                 self.list.insert(record);
-                if let AccessEntry::Horizon(_) = record.entry {
-                    self.list.prune();
+                match record.entry {
+                    AccessEntry::Player(_, standing) => self.has_new_deletion |= standing.status.is_deleted(),
+                    AccessEntry::Horizon(_) => _ = self.list.prune(),
+                    AccessEntry::Token(_) | AccessEntry::ExpiringToken(..) => {}
                 }
             }
         }

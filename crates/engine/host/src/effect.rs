@@ -38,6 +38,8 @@ pub enum Effect {
     ReadLog(LogRead),
     /// Read a page, then call `handle_page`.
     LoadPage(ShardId, LazyPage),
+    /// Read some of the shard's pages that follow this key, then call `handle_scanned`.
+    ScanPages(ShardId, Bytes),
     /// Write a checkpoint, then call `handle_checkpointed`.
     Checkpoint(ShardId, CheckpointDelta),
     /// Read a part of a snapshot, then call `handle_part_read`.
@@ -89,6 +91,7 @@ impl Effect {
             Self::Disconnect(..)
             | Self::MapChanged
             | Self::ReadPart(_)
+            | Self::ScanPages(..)
             | Self::SendPart(..)
             | Self::StagePart(_)
             | Self::ReleaseSnapshot(_)

@@ -35,6 +35,7 @@
 //! | `clients` | admission, refusals, answers and the gateway's subscription |
 //! | `heat` | the busiest shards, chunks, players and keys |
 //! | `access` | the copy of the access list, and its spreading |
+//! | `sweeper` | the pace at which leaders search their shards for lines to erase |
 //! | `cheers` | the durable outbox of cheers |
 //! | `membership` | replicas that join, leave, split and merge |
 //! | `controller` | the jobs and moves in the directory, while this node leads the directory's shard |
@@ -64,6 +65,7 @@ mod replicas;
 mod replication;
 mod routing;
 mod snapshots;
+mod sweeper;
 #[cfg(test)]
 mod tests;
 mod voter_ranking;

@@ -280,6 +280,9 @@ impl<R: Edition> Directory<R> {
             Order::Split(decision) => return self.split(now, decision),
             Order::Control(control) => return self.control(now, *control),
             Order::AtRevision(revision, order) => return self.apply_at(now, revision, *order),
+            Order::RolledBack(count) => {
+                self.change_record(|third| third.record.recoveries = third.record.recoveries.max(count));
+            }
             Order::Expel(nodes, ended) => {
                 self.ended.extend(ended.shards());
                 self.expel(&nodes);

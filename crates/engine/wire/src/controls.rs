@@ -5,6 +5,7 @@ use placement::{SettingChanges, ShardId, StoredSettings};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::time::Duration;
+use world::Millis;
 
 /// The controller ends a rolling restart that is not renewed for this long.
 pub const RESTART_LEASE: Duration = Duration::from_secs(30);
@@ -27,6 +28,8 @@ pub enum ControlAsk {
     PauseBalancing(bool),
     /// Takes a step of a rolling restart.
     Restart(RestartStep),
+    /// Says that the cluster has gone back to a copy of its disks, at this time. It needs feature level 7.
+    AnnounceRollback(Millis),
 }
 
 /// What operators have set for the whole cluster.

@@ -6,6 +6,7 @@
 use crate::accounts::{FirstLogin, RecordQuery, RecordReply, TokenAsk};
 use crate::backup::{BackupAnswer, BackupAsk};
 use crate::client::{AnswerBody, Change, Query, Refusal, Reply, RequestBody};
+use crate::controls::ControlAsk;
 use crate::directory::{DirectoryAnswer, DirectoryAsk, PlacementReport};
 use crate::gateways::GatewaysAnswer;
 use crate::history::{HistoryAnswer, HistoryAsk, HistoryCall, HistoryFailure, HistoryQuery, HistoryReply, Period};
@@ -238,6 +239,7 @@ impl RecordQuery {
 impl RecordReply {
     fn since(&self) -> FeatureLevel {
         match self {
+            Self::Lines(lines) if lines.kept.is_some() || lines.is_reader_ahead => FeatureLevel::SEVENTH,
             Self::Lines(_) | Self::Channel(_) => FeatureLevel::SIXTH,
             Self::Shared(_) | Self::List(_) => FeatureLevel::FIFTH,
             Self::Player(_) | Self::Documents(_) | Self::Rejected(_) => FeatureLevel::FOURTH,
@@ -383,6 +385,7 @@ impl DirectoryAsk {
             Self::ReviewPolicy(_) | Self::Snapshot => FeatureLevel::FOURTH,
             Self::Adopt(rules) => rules.since().max(FeatureLevel::THIRD),
             Self::Policy | Self::Rotate(_) => FeatureLevel::THIRD,
+            Self::Control(ask) if matches!(**ask, ControlAsk::AnnounceRollback(_)) => FeatureLevel::SEVENTH,
             Self::Control(_) => FeatureLevel::SIXTH,
         }
     }

@@ -59,7 +59,8 @@ impl Client {
         self.subscribers().hide_authors(|player| deletions.is_deleted(player));
     }
 
-    /// Reads the lines after number `after`; with 0, all that the channel keeps.
+    /// Reads the lines after number `after`; with 0, all that the channel keeps. If the channel's numbers have gone back below `after`, the
+    /// result has [a gap](Lines::has_gap) and all lines.
     pub async fn lines(
         &self,
         channel: ChannelAddress,
@@ -67,8 +68,24 @@ impl Client {
         reader: Reader,
         consistency: impl Into<Consistency>,
     ) -> Result<ChannelRead, Error> {
-        let query = RecordQuery::Lines(channel, after, reader);
-        let (success, details) = self.read_with(Read::Record(query), consistency.into()).await?;
+        let query = |after| RecordQuery::Lines(channel, after, reader);
+        let read = self.read_lines(query(after), consistency.into()).await?;
+        if !read.lines.is_reader_ahead {
+            return Ok(read);
+        }
+
+        // Only a strong read tells a number that has gone back from a replica that lags. Without a leader, the reader keeps what it has.
+        match Box::pin(self.read_lines(query(0), ReadOptions::strong().into())).await {
+            Ok(mut whole) if whole.lines.next < after => {
+                whole.lines.has_gap = true;
+                Ok(whole)
+            }
+            Ok(_) | Err(_) => Ok(read),
+        }
+    }
+
+    async fn read_lines(&self, query: RecordQuery, consistency: Consistency) -> Result<ChannelRead, Error> {
+        let (success, details) = self.read_with(Read::Record(query), consistency).await?;
 
         let Success::Record(record, receipt) = success else { return Err(mismatched_answer()) };
         match *record {
@@ -87,7 +104,8 @@ impl Client {
             reader,
             after,
             known_removals: None,
-            must_read: true,
+            kept: Vec::new(),
+            next_read: Some(Level::Eventual),
             updates: None,
         }
     }
@@ -164,24 +182,28 @@ pub struct FollowedChannel {
     after: u64,
     /// The removals that the caller knows of; `None` before the first result.
     known_removals: Option<Vec<u64>>,
-    must_read: bool,
+    /// The [ranges](Lines::kept) of the lines that the caller has.
+    kept: Vec<(u64, u64)>,
+    /// The level of the read that must come before the next push.
+    next_read: Option<Level>,
     updates: Option<watch::Receiver<LatestChannel>>,
 }
 
 impl FollowedChannel {
-    /// The first call returns at once, and each later one waits for new lines or removals. Each line is returned once, in order.
+    /// The first call returns at once, and each later one waits until the channel gains or loses a line. Each line is returned once, in order.
     /// Cancelling loses nothing.
     ///
     /// A reader who loses access gets [`ChannelForbidden`](world::Rejection::ChannelForbidden) in place of the next line.
     pub async fn next(&mut self) -> Result<Lines, Error> {
         loop {
-            let lines = if self.must_read {
+            let lines = if let Some(level) = self.next_read {
                 // Boxed, because a gateway holds this future for every follower, and the read is usually needed once.
-                Box::pin(self.read()).await?
+                Box::pin(self.read(level)).await?
             } else if let Some(lines) = self.pushed().await {
                 lines
             } else {
-                self.must_read = true;
+                // A replica that lags behind the push would not confirm a loss of access or an erasure.
+                self.next_read = Some(if self.updates.is_some() { Level::Strong } else { Level::Eventual });
                 continue;
             };
 
@@ -191,18 +213,18 @@ impl FollowedChannel {
         }
     }
 
-    async fn read(&mut self) -> Result<Lines, Error> {
+    async fn read(&mut self, level: Level) -> Result<Lines, Error> {
         let read_at = |level| self.client.lines(self.channel, self.after, self.reader, ReadOptions::at(level));
-        let ChannelRead { lines, receipt, .. } = match read_at(Level::Eventual).await {
+        let ChannelRead { lines, receipt, .. } = match read_at(level).await {
             // The nearest replica may not know yet that the reader has been admitted.
-            Err(Error::Rejected(..)) => read_at(Level::Strong).await?,
+            Err(Error::Rejected(..)) if level != Level::Strong => read_at(Level::Strong).await?,
             read => read?,
         };
 
         if self.updates.is_none() && self.client.may_read_all() {
             self.updates = Some(self.client.subscribers().follow(self.id, (receipt.shard, receipt.slot)));
         }
-        self.must_read = false;
+        self.next_read = None;
         Ok(lines)
     }
 
@@ -215,7 +237,8 @@ impl FollowedChannel {
 
         while updates.changed().await.is_ok() {
             if let Some(state) = &*updates.borrow_and_update() {
-                return state.read.admits(self.reader, &state.readers).then(|| state.lines_after(self.after));
+                let lines = state.read.admits(self.reader, &state.readers).then(|| state.lines_after(self.after));
+                return lines.filter(|lines| !lines.is_reader_ahead);
             }
         }
         self.updates = None;
@@ -228,9 +251,19 @@ impl FollowedChannel {
         if let Some(known) = &known {
             lines.removed.retain(|number| known.binary_search(number).is_err());
         }
+        if lines.next < self.after {
+            // The channel was erased, or has gone back. Callers that predate `kept` must discard their lines too.
+            lines.removed = self.kept.iter().flat_map(|&(first, last)| first..=last).collect();
+        }
         self.after = lines.next;
 
-        let is_news = known.is_none() || lines.has_gap || !lines.lines.is_empty() || !lines.removed.is_empty();
+        let has_changed = lines.kept.as_ref().is_some_and(|kept| *kept != self.kept);
+        if let Some(kept) = &lines.kept {
+            self.kept.clone_from(kept);
+        }
+
+        let is_news =
+            known.is_none() || has_changed || lines.has_gap || !lines.lines.is_empty() || !lines.removed.is_empty();
         is_news.then_some(lines)
     }
 }

@@ -124,7 +124,7 @@ impl JournalEntry {
         match (&self.request.action, &self.outcome) {
             (_, Ok(ActionOutcome::Field(_, owner))) => Some(*owner),
             (_, Ok(ActionOutcome::LineRemoved(author))) => *author,
-            (Action::RemoveLine(_), _) => None,
+            (Action::RemoveLine(_) | Action::Purge(_) | Action::SkipNumbers(_), _) => None,
             (Action::Post(post), _) => post.channel.holder.player(),
             (Action::Keyed(command), _) => command.wallet().map(|(player, _)| player),
             (Action::Access(change), _) => change.player(),

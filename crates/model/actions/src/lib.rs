@@ -18,7 +18,7 @@ use primitives::{Account, Permission};
 pub use primitives::{Actor, Role};
 use serde::{Deserialize, Serialize};
 use world::change::InvalidChange;
-use world::channel::{LineId, Post};
+use world::channel::{LineId, Post, Purge};
 use world::event::EventOrigin;
 use world::progress::Delivery;
 use world::rules::Mechanics;
@@ -94,6 +94,10 @@ pub enum Action {
     Post(Box<Post>),
     /// Removes a line from its channel.
     RemoveLine(Box<LineId>),
+    /// Erases lines that no reader may see. A shard's leader proposes it.
+    Purge(Box<Purge>),
+    /// Moves the versions and numbers in the shard of this bucket past those of a lost history. A repeat skips further.
+    SkipNumbers(Bucket),
 }
 
 /// The buckets of one [`Action::ForgetErrands`]. Each may take the read of a page.
@@ -277,7 +281,8 @@ impl Action {
             Self::Change(None, change) => change.second_holder().map_or(ACCESS_BUCKET, |holder| holder.bucket(seed)),
             Self::Access(_) | Self::Note(Note { player: None, .. }) => ACCESS_BUCKET,
             Self::Bind(id, _) | Self::Rebind(id, ..) | Self::Unbind(id, _) => id.bucket(),
-            Self::ForgetErrands(_, first) => *first,
+            Self::ForgetErrands(_, bucket) | Self::SkipNumbers(bucket) => *bucket,
+            Self::Purge(purge) => purge.channel.bucket(seed),
             Self::Post(post) => post.channel.bucket(seed),
             Self::RemoveLine(line) => line.channel.bucket(seed),
         }
@@ -288,6 +293,7 @@ impl Action {
         match self {
             Self::Post(post) => Some(&post.channel),
             Self::RemoveLine(line) => Some(&line.channel),
+            Self::Purge(purge) => Some(&purge.channel),
             _ => None,
         }
     }
@@ -313,6 +319,8 @@ impl Action {
             | Self::ForgetErrands(..)
             | Self::Post(_)
             | Self::RemoveLine(_)
+            | Self::Purge(_)
+            | Self::SkipNumbers(_)
             | Self::Close(_) => None,
         }
     }
@@ -358,6 +366,7 @@ impl Action {
             Self::Change(_, change) => change.since(),
             Self::WithdrawPrices(..) => FeatureLevel::FIFTH,
             Self::ForgetErrands(..) | Self::Post(_) | Self::RemoveLine(_) => FeatureLevel::SIXTH,
+            Self::Purge(_) | Self::SkipNumbers(_) => FeatureLevel::SEVENTH,
             _ => FeatureLevel::THIRD,
         }
     }
@@ -418,6 +427,8 @@ impl Action {
             | Self::Lapse(..)
             | Self::WithdrawPrices(..)
             | Self::ForgetErrands(..)
+            | Self::Purge(_)
+            | Self::SkipNumbers(_)
             | Self::Release(..) => false,
         }
     }
@@ -503,6 +514,8 @@ impl ActionRequest {
             | Action::ForgetErrands(..)
             | Action::Post(_)
             | Action::RemoveLine(_)
+            | Action::Purge(_)
+            | Action::SkipNumbers(_)
             | Action::Release(..) => Ok(()),
         }
     }

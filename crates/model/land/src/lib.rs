@@ -29,7 +29,6 @@ mod totals;
 
 #[doc(hidden)]
 pub use formats::{IntentFormat, PageFormats, PhaseFormat};
-pub use land::Land;
 pub use land::actions::ActionEffects;
 pub use land::audit::{ChunkAudit, audit};
 pub use land::cache::{Readiness, Rows};
@@ -37,9 +36,11 @@ pub use land::reconcile::{
     Discrepancy, Forgotten, HighestNumbers, Reconciliation, UsedNumbers, WorldPart, chunks_in_trades,
     players_with_half_a_change, rebuild_estate_index, reconcile, rows_in_trades, settle_pending,
 };
+pub use land::sweep::{Sweep, SweepStep};
 pub use land::trades::Decided;
+pub use land::{Land, SKIPPED_VERSIONS};
 pub use page::{Backfill, LazyPage, PageError, PageFault, PageKey, SegmentId};
 pub use parts::documents::documents_in_page;
-pub use parts::journal::SegmentHalves;
+pub use parts::journal::{SegmentHalves, entries_in_segment};
 pub use parts::paged_table::{FORMAT_BYTES, ROWS_EVICTED_SINCE};
 pub use totals::{Imbalance, Totals};

@@ -9,6 +9,14 @@ use std::fmt;
 pub struct Millis(pub u64);
 
 impl Millis {
+    /// The seconds since the beginning of 2026, for counters that must follow the clock in 32 bits. They stop at 2^30, in 2060, so that a
+    /// wrong clock cannot use a counter up.
+    #[doc(hidden)]
+    pub fn epoch_seconds(self) -> u32 {
+        const EPOCH_S: u64 = 1_767_225_600;
+        u32::try_from((self.0 / 1_000).saturating_sub(EPOCH_S)).unwrap_or(u32::MAX).min(1 << 30)
+    }
+
     /// This moment plus `ms`, saturating instead of wrapping.
     #[must_use]
     #[inline]

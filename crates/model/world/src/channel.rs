@@ -71,18 +71,28 @@ pub struct Line {
 }
 
 /// What a reader lacks who has a channel's lines up to some number.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[non_exhaustive]
 pub struct Lines {
     /// The later lines, in order.
     pub lines: Vec<Line>,
     /// The earlier lines that have been removed, or whose author has been deleted.
     pub removed: Vec<u64>,
-    /// Whether the channel has dropped later lines, because they were too many or too old.
+    /// Whether the reader must discard the lines that it has: the channel has dropped later ones, or its numbers have gone back.
     pub has_gap: bool,
     /// The number to ask for next time.
     pub next: u64,
+    /// The numbers of all lines that the channel shows, as ascending ranges of a first and a last number. A reader discards its other
+    /// lines. `None` from a node before version 0.7.0, and from a replica that lags behind the reader.
+    #[serde(default)]
+    pub kept: Option<Vec<(u64, u64)>>,
+    /// Whether the reader has a higher number than the replica: either the replica lags, or the channel's numbers have gone back.
+    #[doc(hidden)]
+    #[serde(default)]
+    pub is_reader_ahead: bool,
 }
+
+primitives::serialize_trailing!(Lines as "Lines" { lines, removed, has_gap, next; kept, is_reader_ahead });
 
 /// A channel as a subscriber gets it. A gateway subscribes once, and gives each follower the [lines](ChannelState::lines_after) that the
 /// follower lacks.
@@ -94,7 +104,7 @@ pub struct ChannelState {
     pub dropped: u64,
     /// In order.
     pub lines: Vec<Line>,
-    /// The numbers of all removed lines above `dropped`, in order.
+    /// The numbers of the removed lines above `dropped`, and of the latest displaced ones, in order.
     pub removed: Vec<u64>,
     /// Who reads the channel at this moment. Access and lines travel together, so a removed reader gets no later line.
     pub read: Access,
@@ -127,6 +137,17 @@ pub struct LineId {
     pub channel: ChannelAddress,
     /// Its number.
     pub number: u64,
+}
+
+/// The lines of a channel that its leader has found to be expired or hidden.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Purge {
+    /// Their channel.
+    pub channel: ChannelAddress,
+    /// The lines up to this number are too old or too many.
+    pub through: u64,
+    /// The later lines of deleted authors, in order.
+    pub hidden: Vec<u64>,
 }
 
 impl ChannelKind {
@@ -266,10 +287,15 @@ impl ChannelState {
             return self;
         }
 
+        let last = update.last();
         let mut lines = self.lines;
         lines.retain(|line| line.number > update.dropped && update.removed.binary_search(&line.number).is_err());
         lines.append(&mut update.lines);
-        Self { after: 0, lines, ..update }
+
+        // The next update follows `last`, even if the node still has a line that this state has lost.
+        let mut whole = Self { after: 0, lines, ..update };
+        whole.removed.extend((whole.last() < last).then_some(last));
+        whole
     }
 
     /// The state with the lines of deleted authors removed.
@@ -281,14 +307,22 @@ impl ChannelState {
         self
     }
 
-    /// What a reader lacks who has the lines up to `after`.
+    /// What a reader of this whole state lacks who has the lines up to `after`.
     pub fn lines_after(&self, after: u64) -> Lines {
+        self.lines_among(after, self.lines.iter().map(|line| line.number))
+    }
+
+    /// Like [`ChannelState::lines_after`], for a state that leaves out some of the `shown` lines.
+    pub fn lines_among(&self, after: u64, shown: impl Iterator<Item = u64>) -> Lines {
         let first = self.lines.partition_point(|line| line.number <= after);
+        let is_reader_ahead = after > self.last();
         Lines {
             lines: self.lines[first..].to_vec(),
             removed: self.removed.iter().copied().take_while(|number| *number <= after).collect(),
             has_gap: after > 0 && after < self.dropped,
             next: after.max(self.last()),
+            kept: (!is_reader_ahead).then(|| ranges(shown)),
+            is_reader_ahead,
         }
     }
 
@@ -297,6 +331,18 @@ impl ChannelState {
         let lines: usize = self.lines.iter().map(Line::bytes).sum();
         lines + size_of_val(&self.removed[..]) + size_of_val(&self.readers[..])
     }
+}
+
+/// Joins ascending `numbers` into ranges.
+fn ranges(numbers: impl Iterator<Item = u64>) -> Vec<(u64, u64)> {
+    let mut ranges: Vec<(u64, u64)> = Vec::new();
+    for number in numbers {
+        match ranges.last_mut() {
+            Some((_, last)) if *last + 1 == number => *last = number,
+            _ => ranges.push((number, number)),
+        }
+    }
+    ranges
 }
 
 #[cfg(test)]
@@ -325,13 +371,26 @@ mod tests {
     fn a_reader_learns_of_a_gap_and_of_removals_among_the_lines_that_it_has() {
         let whole = state(0, 4, &[5, 7], &[6, 8]);
         let lacks = |after| {
-            let Lines { lines, removed, has_gap, next } = whole.lines_after(after);
+            let Lines { lines, removed, has_gap, next, .. } = whole.lines_after(after);
             (lines.len(), removed, has_gap, next)
         };
         assert_eq!(lacks(0), (2, vec![], false, 8));
         assert_eq!(lacks(3), (2, vec![], true, 8));
         assert_eq!(lacks(4), (2, vec![], false, 8));
         assert_eq!(lacks(7), (0, vec![6], false, 8));
+    }
+
+    #[test]
+    fn an_update_that_revives_an_expired_line_does_not_end_the_subscription() {
+        let whole = state(0, 1, &[], &[]).extended(state(1, 0, &[], &[])).extended(state(1, 0, &[2], &[]));
+        assert_eq!(whole.lines_after(1).lines.len(), 1);
+    }
+
+    #[test]
+    fn a_reader_learns_which_lines_are_kept_unless_it_is_ahead() {
+        let whole = state(0, 2, &[3, 4, 5, 7], &[6, 8]);
+        assert_eq!(whole.lines_after(8).kept, Some(vec![(3, 5), (7, 7)]));
+        assert_eq!((whole.lines_after(9).kept, whole.lines_after(9).is_reader_ahead), (None, true));
     }
 
     #[test]

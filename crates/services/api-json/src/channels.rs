@@ -78,7 +78,7 @@ pub struct Lines {
     #[ts(optional, as = "Option<Vec<u32>>")]
     #[schema(required = false)]
     removed: Vec<u64>,
-    /// Set if the channel has dropped later lines, because they were too many or too old.
+    /// Set if the reader must discard the lines that it has: the channel has dropped later ones, or its numbers have gone back.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     #[ts(optional, as = "Option<bool>")]
     #[schema(required = false)]
@@ -86,12 +86,18 @@ pub struct Lines {
     /// The `after` of the next request.
     #[ts(type = "number")]
     next: u64,
+    /// The numbers of all lines that the channel shows, as ranges `[first, last]`. Discard any other line. It is missing if the node
+    /// cannot tell.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional, as = "Option<Vec<(u32, u32)>>")]
+    #[schema(value_type = Option<Vec<Vec<u64>>>, nullable = false)]
+    kept: Option<Vec<(u64, u64)>>,
 }
 
 impl From<channel::Lines> for Lines {
     fn from(read: channel::Lines) -> Self {
         let lines = read.lines.into_iter().map(Line::from).collect();
-        Self { lines, removed: read.removed, gap: read.has_gap, next: read.next }
+        Self { lines, removed: read.removed, gap: read.has_gap, next: read.next, kept: read.kept }
     }
 }
 

@@ -33,6 +33,8 @@ const MAX_PARKED: usize = 256;
 /// About how many bytes of a checkpoint are sent to another node at a time.
 const PART_BYTES: usize = 4 << 20;
 const _: () = assert!(2 * PART_BYTES <= codec::MAX_PEER_FRAME, "a part fits its frame, whatever page is its last");
+/// About how many bytes a scan reads at a time. Page loads wait meanwhile.
+const SCAN_BYTES: usize = 128 << 10;
 
 /// How the store goes on with a split after its commit.
 pub(crate) const SPLIT_RULES: storage::SplitRules = storage::SplitRules {
@@ -56,6 +58,8 @@ pub enum PageJob {
     Commit(ShardId, CheckpointDelta),
     /// Read a lazy page.
     Load(ShardId, LazyPage),
+    /// Read some of the pages that follow this key.
+    Scan(ShardId, Bytes),
     /// Read the next part of a checkpoint for another node.
     ReadPart(PartRead),
     /// No peer is fetching this shard's checkpoints any more.
@@ -81,6 +85,8 @@ pub enum PageDone {
     Merged(ShardId),
     /// A lazy page, if there is one.
     Loaded(ShardId, LazyPage, Option<Bytes>),
+    /// The pages of a scan, if the store can list them.
+    Scanned(Option<Vec<(Bytes, Bytes)>>),
     /// A part of a checkpoint, if that checkpoint is still pinned.
     PartRead(PartRead, Option<SnapshotPart>),
     /// Whether a part continued the staged ones, and was staged.
@@ -165,6 +171,7 @@ enum Task {
     /// Reads wait only if the store could not be reopened after a failed write, for which some file systems need space. A chunk load also
     /// waits for a failed install of its shard.
     Load(ShardId, LazyPage),
+    Scan(ShardId, Bytes),
     ReadPart(PartRead),
 }
 
@@ -236,6 +243,7 @@ impl<P: Pages> Worker<P> {
                 Ok(PageJob::Stage(staging)) => self.write(Task::Stage(staging))?,
                 Ok(PageJob::Memberships(moves)) => self.write(Task::Memberships(moves))?,
                 Ok(PageJob::Load(shard, wanted)) => self.read(Task::Load(shard, wanted))?,
+                Ok(PageJob::Scan(shard, after)) => self.read(Task::Scan(shard, after))?,
                 Ok(PageJob::ReadPart(read)) => self.read_part(read)?,
                 Ok(PageJob::Drop(replicas)) => drop(replicas),
                 Ok(PageJob::Unpin(shard)) => self.unpin(shard),
@@ -251,7 +259,8 @@ impl<P: Pages> Worker<P> {
     fn advance_splits(&mut self) -> Result<(), PagesError> {
         let begun = Instant::now();
         // A read that waits needs the step, which opens the store again.
-        let has_failed_write = !matches!(self.waiting.front(), None | Some(Task::Load(..) | Task::ReadPart(_)));
+        let has_failed_write =
+            !matches!(self.waiting.front(), None | Some(Task::Load(..) | Task::Scan(..) | Task::ReadPart(_)));
         if has_failed_write || self.next_split_step.is_none_or(|at| begun < at) {
             return Ok(());
         }
@@ -368,6 +377,7 @@ impl<P: Pages> Worker<P> {
                 let page = self.pages.page(*shard, &wanted.key().to_bytes())?;
                 PageDone::Loaded(*shard, *wanted, page)
             }
+            Task::Scan(shard, after) => PageDone::Scanned(self.pages.scan(*shard, after, SCAN_BYTES)?),
             Task::ReadPart(read) => {
                 let (shard, after) = (read.shard, read.after.clone());
                 let found = storage::next_part(&mut self.pages, shard, read.slot, after.as_deref(), PART_BYTES)?;

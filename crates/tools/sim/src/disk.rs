@@ -61,6 +61,8 @@ pub enum Completion {
     Merged(ShardId, Slot, ShardId),
     /// This page was read.
     Page(ShardId, LazyPage, Option<Bytes>),
+    /// Pages were scanned.
+    Scanned(Option<Vec<(Bytes, Bytes)>>),
     /// A snapshot part was read for another node.
     PartRead(PartRead, Option<SnapshotPart>),
     /// A received snapshot part was staged, or did not continue the staged ones.
@@ -195,6 +197,12 @@ impl Disk {
     /// Queues the load of a page.
     pub fn load(&mut self, now: Time, random: &mut Random, shard: ShardId, page: LazyPage) -> Time {
         self.page_jobs.push_back(PageJob::Load(shard, page));
+        self.page_time(now, random)
+    }
+
+    /// Queues a scan of the pages after a key.
+    pub fn scan(&mut self, now: Time, random: &mut Random, shard: ShardId, after: Bytes) -> Time {
+        self.page_jobs.push_back(PageJob::Scan(shard, after));
         self.page_time(now, random)
     }
 

@@ -100,6 +100,11 @@ impl ClusterView<'_> {
             }
             ControlAsk::PauseBalancing(is_paused) => Control::PauseBalancing(is_paused),
             ControlAsk::Restart(step) => Control::Restart(step),
+            ControlAsk::AnnounceRollback(now) => {
+                // The count follows the clock, so it also exceeds that of an earlier return to the same copy.
+                let next = (self.directory.record().recoveries | 1) + 1;
+                return Ok(Reply::Propose(Order::RolledBack(next.max(2 * now.epoch_seconds()))));
+            }
         };
         Ok(Reply::Propose(order(control)))
     }

@@ -4,6 +4,7 @@ use super::Host;
 use crate::clock::{Mono, Now};
 use crate::effect::{LogRead, PartRead, Reader, StoredLevels};
 use crate::snapshots::PartReply;
+use bytes::Bytes;
 use paxos::{Incarnation, NodeId, Slot, Value};
 use placement::{Membership, PeerBoots, ShardId};
 use primitives::FeatureLevel;
@@ -60,6 +61,12 @@ impl Host {
     pub fn handle_page(&mut self, shard: ShardId, wanted: LazyPage, page: Option<&[u8]>) -> Result<(), PageError> {
         self.disk.handle_loaded();
         self.replicas.touch(shard).map_or(Ok(()), |replica| replica.handle_page(wanted, page))
+    }
+
+    /// The pages of an [`Effect::ScanPages`](crate::Effect::ScanPages); `None` if the store cannot list them yet.
+    pub fn handle_scanned(&mut self, now: Now, pages: Option<&[(Bytes, Bytes)]>) {
+        let (sweeper, cx, _) = self.sweeper(now);
+        sweeper.step(cx, pages);
     }
 
     /// A checkpoint is durable.

@@ -53,6 +53,7 @@ use crate::replicas::schedule::Schedule;
 use crate::replication::Replication;
 use crate::routing::RoutingTable;
 use crate::snapshots::Snapshots;
+use crate::sweeper::{self, Sweeper};
 use placement::ShardId;
 use primitives::FeatureLevel;
 use roster_check::RosterState;
@@ -83,6 +84,7 @@ pub struct Host {
     estate_interval: Option<Micros>,
     cheers: Cheers,
     access: AccessCopy,
+    sweeper: Sweeper,
     membership: Membership,
     controller: Controller,
     roster_state: RosterState,
@@ -125,6 +127,7 @@ impl Host {
             access: AccessCopy::new(config.access),
             clients: Clients::new(config.report),
             heat: Heat::default(),
+            sweeper: Sweeper::default(),
             roster_state: RosterState::default(),
             leaders_current_at: None,
             steps: 0,
@@ -163,6 +166,12 @@ impl Host {
             membership,
             membership::Context { cluster, routing, replicas, schedule, disk, snapshots, leadership, clients, outbox },
         )
+    }
+
+    fn sweeper(&mut self, now: Now) -> (&mut Sweeper, sweeper::Context<'_>, &mut Outbox) {
+        let time = self.log_time(now);
+        let Self { sweeper, access, replicas, outbox, .. } = self;
+        (sweeper, sweeper::Context { now: now.mono, time, access: access.list(), replicas }, outbox)
     }
 
     fn service(&self, now: Mono) -> Service<'_> {

@@ -22,6 +22,7 @@ impl Host {
             self.disk.writes().deadline(),
             self.snapshots.next_tick(),
             self.cheers.next_tick(),
+            self.sweeper.next_tick(),
             self.clients.streams().next_tick(),
             self.controller.next_poll(),
             self.disk.writes().stuck_at().filter(|_| self.leads() > 0),
@@ -53,6 +54,10 @@ impl Host {
         }
         self.elector(now.mono).campaign_due(is_writable);
         self.replicas.wake(self.schedule.take_rechecks(now.mono));
+        if self.sweeper.next_tick().is_some_and(|at| now.mono >= at) {
+            let (sweeper, cx, outbox) = self.sweeper(now);
+            sweeper.tick(cx, outbox);
+        }
 
         let is_reachable = |node| self.cluster.is_reachable(now.mono, node);
         self.replication.flush_if_due(now.mono, &is_reachable, &mut self.replicas, &mut self.outbox);

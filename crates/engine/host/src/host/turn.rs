@@ -56,6 +56,10 @@ impl Host {
         self.push_updates(now);
         let directory = self.replicas.get(self.routing.directory_shard()).and_then(|replica| replica.state().game());
         self.access.finish_turn(directory.map(shard::game::Game::access), &mut self.outbox);
+        if self.access.poll_deletion() {
+            let swept = self.replicas.among(self.leadership.leads()).filter(|(_, replica)| replica.sweeps());
+            self.sweeper.request(swept.map(|(shard, _)| shard));
+        }
         self.leadership.answer_probes(now, &mut self.cluster, &self.replicas, &mut self.outbox);
         // A part of a snapshot is staged before its shard is left, so that leaving deletes it.
         self.emit_snapshot_effects();
@@ -146,6 +150,7 @@ impl Host {
 
         let context = StepContext {
             cheers: if cheers.is_empty() { None } else { Some(&|rect| cheers.within(rect)) },
+            access: Some(self.access.list()),
             ..StepContext::at(now)
         };
         let freshness = |shard, replica: &Replica| leadership.pushed_receipt(now, shard, replica);
@@ -228,6 +233,9 @@ impl Host {
         let Some(replica) = self.replicas.get_mut(shard) else { return };
         self.cluster.note_log_level(replica.state().level());
         self.clients.note_step(shard, replica);
+        if replica.poll_sweep() {
+            self.sweeper.request([shard]);
+        }
         let needs_retry = replica.is_handing_over()
             || !self.leadership.missing_acks(now.mono, shard, replica, &self.cluster).is_empty();
         let is_reachable = |node| self.cluster.is_reachable(now.mono, node);

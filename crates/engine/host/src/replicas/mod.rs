@@ -9,7 +9,7 @@
 
 pub(crate) mod schedule;
 pub(crate) mod tally;
-mod timers;
+pub(crate) mod timers;
 
 use crate::workers::{Job, Workers};
 use paxos::{NodeId, Slot};

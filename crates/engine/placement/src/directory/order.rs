@@ -62,6 +62,8 @@ pub enum Order<R> {
     Split(SplitDecision),
     /// An order of feature level 6.
     Control(Box<Control>),
+    /// Raises the count of recoveries to this even number, because the cluster has gone back to a copy of its disks.
+    RolledBack(u32),
 }
 
 impl<R: primitives::Edition> Order<R> {
@@ -85,6 +87,7 @@ impl<R: primitives::Edition> Order<R> {
             Self::HomeMap(_) | Self::MarkStandbys(_) => FeatureLevel::FOURTH,
             Self::Split(decision) => decision.load.since(),
             Self::Control(_) => FeatureLevel::SIXTH,
+            Self::RolledBack(_) => FeatureLevel::SEVENTH,
             Self::Begin { .. }
             | Self::ByHand(_)
             | Self::Undrain(_)

@@ -35,11 +35,12 @@ pub(crate) use queries::scanned_chunks;
 // The values that the engine stores or carries without interpreting them.
 pub use intershard::{Errand, Report};
 pub use intershard::{EstateReport, EstateReportId, Payment};
-pub use land::{LazyPage, PageError};
+pub use land::{LazyPage, PageError, Sweep};
 pub use world::rules::version::check as check_rules_version;
 pub use world::{Block, Census, ErrandId, Outcome, RuleBook, Shift, Zoom};
 
 use actions::{AccessChange, Action, ActionRequest, Actor, PruneStep};
+use bytes::Bytes;
 use land::Land;
 use primitives::{AccessList, ChunkId, FeatureLevel, Millis, WorldSeed};
 
@@ -93,7 +94,28 @@ impl Game {
 
     /// Whether an action can become due while nothing arrives.
     pub(crate) fn has_timers(&self) -> bool {
-        self.rules().mechanics.lapses_after_h.is_some() || self.access().next_deadline().is_some()
+        self.rules().mechanics.lapses_after_h.is_some()
+            || self.access().next_deadline().is_some()
+            || self.0.needs_sweeps()
+    }
+
+    /// The ticks and the version of the rules, each change of which calls for a sweep; `None` if the game needs none.
+    #[inline]
+    pub(crate) fn sweep_epoch(&self) -> Option<(u64, u32)> {
+        self.0.needs_sweeps().then(|| (self.0.ticks(), self.rules().version))
+    }
+
+    /// Takes a step of the search for expired lines and for those of deleted players. Returns the actions that erase them, and the step's
+    /// cost in bytes.
+    pub(crate) fn sweep(
+        &self,
+        sweep: &mut Sweep,
+        stored: &[(Bytes, Bytes)],
+        now: Millis,
+        access: &AccessList,
+    ) -> (impl Iterator<Item = ActionRequest> + use<>, usize) {
+        let step = self.0.sweep(sweep, stored, now, &|player| access.standing(player).status.is_deleted());
+        (step.purges.into_iter().map(|purge| own("purge", Action::Purge(Box::new(purge)))), step.cost)
     }
 
     /// The action that ages the access list by `hours`, unless nothing in it expires.

@@ -132,12 +132,17 @@ impl Replica {
 
     /// Takes the page that [`Effect::LoadPage`](crate::Effect::LoadPage) asked for; `None` if the store has none.
     pub fn handle_page(&mut self, wanted: LazyPage, page: Option<&[u8]>) -> Result<(), PageError> {
-        if page.is_none() && (self.has_unstored_range_change() || self.checkpoint.is_moving_pages()) {
+        if page.is_none() && self.are_pages_moving() {
             // The page may still be stored under the shard that it was merged from, or not be cut yet. Whatever needs it asks again.
             self.machine.forget_load(wanted);
             return Ok(());
         }
         self.machine.load_page(wanted, page)
+    }
+
+    /// Whether the store has yet to follow a split, a merge or a snapshot.
+    pub(super) fn are_pages_moving(&self) -> bool {
+        self.has_unstored_range_change() || self.checkpoint.is_moving_pages()
     }
 
     /// The bytes of the lazy pages in memory, and of the cached views.

@@ -11,7 +11,7 @@ use crate::log::{Batch, Item};
 use crate::refusals::not_leader;
 use paxos::replica::TransferError;
 use paxos::{Ballot, Liveness, NodeId, Value};
-use primitives::{FeatureLevel, Millis};
+use primitives::{Bucket, FeatureLevel, Millis};
 use wire::Refusal;
 
 /// After a handover has timed out, the leader does not stall for the same successor again for this long.
@@ -50,6 +50,8 @@ pub(super) struct Leadership {
     yields: bool,
     /// The promised ballot as of the previous step.
     promised: Option<Ballot>,
+    /// The game's epoch and the shard's last bucket when this leader last [asked for a sweep](Replica::poll_sweep).
+    pub swept: Option<((u64, u32), Bucket)>,
 }
 
 impl Leadership {
@@ -262,7 +264,7 @@ impl Replica {
         }
     }
 
-    /// When [`Replica::tick`] is due even if nothing arrives: land must lapse, and a ban end, in an idle shard too.
+    /// When [`Replica::tick`] is due even if nothing arrives: land must lapse, a line expire and a ban end in an idle shard too.
     pub(super) fn next_tick(&self, now: Mono) -> Option<Mono> {
         let game = self.ageing_game().filter(|game| game.has_timers())?;
         let wait_for = |due: Millis| due.0.saturating_sub(self.leadership.clock.extrapolate(now).0).min(TICK / MS);

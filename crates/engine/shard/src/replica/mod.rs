@@ -10,6 +10,7 @@
 //! | `load` | how the load is spread over the buckets, for automatic splits |
 //! | `checkpoint` | checkpoint progress, snapshots, log truncation and eviction |
 //! | `subscriptions` | what the host needs to serve subscriptions |
+//! | `sweep` | the leader's search for data to erase |
 //! | `status` | what the host may ask about the replica |
 
 mod apply;
@@ -21,6 +22,7 @@ mod requests;
 mod split_merge;
 mod status;
 mod subscriptions;
+mod sweep;
 
 use crate::clock::Mono;
 use crate::context::StepContext;

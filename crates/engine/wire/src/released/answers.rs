@@ -123,6 +123,10 @@ fn adapt_record(record: RecordReply, level: FeatureLevel) -> RecordReply {
     match record {
         RecordReply::Standing(standing) => RecordReply::Standing(actions::released::standing(standing)),
         RecordReply::Progress(progress) => RecordReply::Progress(progress.without_first_orders()),
+        RecordReply::Lines(mut lines) => {
+            (lines.kept, lines.is_reader_ahead) = (None, false);
+            RecordReply::Lines(lines)
+        }
         RecordReply::Journal(entries, last) => RecordReply::Journal(
             entries.into_iter().map(|entry| actions::released::entry(entry, level)).collect(),
             last,
@@ -194,6 +198,17 @@ mod tests {
             answer(Rejection::Blocked { player }).for_level(FeatureLevel::THIRD),
             answer(Rejection::TooManyTrades { player, limit: 0 })
         );
+    }
+
+    #[test]
+    fn a_client_of_level_6_gets_lines_without_their_ranges() {
+        let receipt =
+            Receipt { shard: ShardId(1), node: NodeId(1), slot: Slot(1), level: Level::Strong, bound_ms: None };
+        let answer = |lines| {
+            Answer::new(1, AnswerBody::Read { reply: Reply::Record(Box::new(RecordReply::Lines(lines))), receipt })
+        };
+        let lines = world::channel::ChannelState::empty(0).lines_after(0);
+        assert_eq!(answer(lines).for_level(FeatureLevel::SIXTH), answer(world::channel::Lines::default()));
     }
 
     #[test]

@@ -96,6 +96,14 @@ impl Land {
             Action::RemoveLine(line) => {
                 self.remove_line(now, line).map(ActionOutcome::LineRemoved).map_err(ActionRejection::Change)
             }
+            Action::Purge(purge) => {
+                self.purge(purge);
+                Ok(ActionOutcome::Done)
+            }
+            Action::SkipNumbers(_) => {
+                self.skip_lost_numbers(now, 0);
+                Ok(ActionOutcome::Done)
+            }
         };
 
         if let Ok(ActionOutcome::UnderWay(errand)) = outcome {

@@ -163,6 +163,8 @@ impl Land {
             | Action::ForgetErrands(..)
             | Action::Post(_)
             | Action::RemoveLine(_)
+            | Action::Purge(_)
+            | Action::SkipNumbers(_)
             | Action::Lapse(..) => [None; 2],
         }
     }

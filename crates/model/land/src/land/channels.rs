@@ -3,17 +3,20 @@
 //! Whatever decides who may post or read is in the channel's bucket: the chunk's owners, the document under its key, or its player's
 //! profile. So each operation is one step of one shard.
 //!
-//! A line expires when both the log time and the shard's ticks say so. Reads skip it, and the next post erases it. A
-//! read also reports the lines of deleted authors as removed.
+//! A line expires when both the log time and the shard's ticks say so. From feature level 7 it leaves by a log item, a post or the
+//! [purge](super::sweep) of its leader, so that followers hear of it and no later rule or merge revives it. Reads also hide the lines of
+//! deleted authors until those are purged.
 
 use super::Land;
 use crate::page::LazyPage;
-use crate::parts::channels::{LineEntry, Moment, NewLine};
-use world::channel::{ChannelAddress, ChannelHolder, ChannelId, ChannelKind, ChannelState, LineId, Lines, Post, Stamp};
+use crate::parts::channels::{ChannelRow, LineEntry, Moment, NewLine};
+use world::channel::{
+    ChannelAddress, ChannelHolder, ChannelId, ChannelKind, ChannelState, LineId, Lines, Post, Purge, Stamp,
+};
 use world::document::Reader;
 use world::rules::channels::{ChannelAccess, ChannelRules};
 use world::rules::logic::{Access, GameLogic};
-use world::{Document, EventKind, Millis, PlayerName, Rejection, WorldEvent};
+use world::{Document, EventKind, FeatureLevel, Millis, PlayerName, Rejection, WorldEvent};
 
 /// A channel's numbers continue this many bits above the [floor of versions](Land::skip_versions), and stay below 2^53.
 const FLOOR_SHIFT: u32 = 20;
@@ -63,7 +66,8 @@ impl Land {
         let id = channel.id(self.seed);
         let now = self.moment(now);
         let floor = u64::from(self.version_floor()) << FLOOR_SHIFT;
-        let line = NewLine { channel, player, value: post.value.clone() };
+        let has_quota = self.level >= FeatureLevel::SEVENTH && channel.holder.player().is_some();
+        let line = NewLine { channel, player, value: post.value.clone(), has_quota };
         self.notices.channel_changed(id);
         Ok(self.parts.channels.update(id, |row| row.append(line, &rules, now, floor)))
     }
@@ -91,18 +95,28 @@ impl Land {
         Ok(author)
     }
 
+    /// A repeat changes nothing, and neither does the purge of a channel that has been erased.
+    pub(super) fn purge(&mut self, purge: &Purge) {
+        let id = purge.channel.id(self.seed);
+        if self.parts.channels.get(&id).is_some() {
+            self.parts.channels.update(id, |row| row.purge(purge));
+            self.notices.channel_changed(id);
+        }
+    }
+
     /// Forgets what was posted to a deleted player.
     pub(super) fn erase_channels(&mut self, player: PlayerName) {
         for channel in channels_on(player, &self.rules.mechanics.logic) {
-            self.parts.channels.remove(channel.id(self.seed));
+            let id = channel.id(self.seed);
+            self.parts.channels.remove(id);
+            self.notices.channel_changed(id);
         }
     }
 
     fn entry(&self, now: Millis, id: &LineId) -> Result<&LineEntry, Rejection> {
         let rules = self.rules.mechanics.logic.channel_at(&id.channel)?;
         let row = self.parts.channels.get(&id.channel.id(self.seed));
-        let found =
-            row.and_then(|row| row.kept(rules, self.moment(now)).1.find(|entry| entry.stamp.number == id.number));
+        let found = row.and_then(|row| self.shown(now, row, rules).1.find(|entry| entry.stamp.number == id.number));
         found.ok_or(Rejection::NoSuchLine { channel: id.channel.name })
     }
 
@@ -123,10 +137,17 @@ impl Land {
         is_deleted: IsDeleted<'_>,
     ) -> Result<Lines, Rejection> {
         let rules = self.readable(channel, reader)?;
-        Ok(self.kept_lines(now, channel.id(self.seed), rules, after, is_deleted).lines_after(after))
+        let Some(row) = self.parts.channels.get(&channel.id(self.seed)) else {
+            return Ok(ChannelState::empty(0).lines_after(after));
+        };
+
+        let state = self.state_of(now, row, rules, after.min(row.last()), is_deleted);
+        let numbers = self.shown(now, row, rules).1.map(|entry| entry.stamp.number);
+        Ok(state.lines_among(after, numbers.filter(|number| state.removed.binary_search(number).is_err())))
     }
 
-    /// The update for a subscriber who has the lines up to `after`; or the pages to load before it is asked again.
+    /// The update for a subscriber who has the lines up to `after`, which is the whole state if nothing less will do; or the pages to
+    /// load before it is asked again.
     pub fn channel_state(
         &self,
         now: Millis,
@@ -139,9 +160,9 @@ impl Land {
             return Err(vec![LazyPage::Lines(id)]);
         }
         let logic = &self.rules.mechanics.logic;
-        let channel = self.parts.channels.get(&id).and_then(|row| row.address());
-        let Some((channel, rules)) = channel.and_then(|it| Some((it, logic.channel(it.name)?))) else {
-            return Ok(ChannelState::empty(after));
+        let row = self.parts.channels.get(&id);
+        let Some((row, (channel, rules))) = row.zip(row.and_then(|row| self.declaration(row))) else {
+            return Ok(ChannelState::empty(0));
         };
 
         let chunk = channel.holder.chunk().filter(|_| rules.read == ChannelAccess::Landowners);
@@ -151,7 +172,7 @@ impl Land {
             return Err(missing);
         }
 
-        let mut state = self.kept_lines(now, id, rules, after, is_deleted);
+        let mut state = self.state_of(now, row, rules, if row.can_resume(after) { after } else { 0 }, is_deleted);
         if rules.read != ChannelAccess::Anybody {
             state.read = Access::Readers;
             state.readers = match chunk {
@@ -162,18 +183,38 @@ impl Land {
         Ok(state)
     }
 
-    fn kept_lines(
+    /// The address and the rules of a row's channel.
+    pub(super) fn declaration<'a>(&'a self, row: &'a ChannelRow) -> Option<(&'a ChannelAddress, &'a ChannelRules)> {
+        let channel = row.address()?;
+        Some((channel, self.rules.mechanics.logic.channel(channel.name)?))
+    }
+
+    /// The highest number that readers no longer get, and the entries above it.
+    fn shown<'a>(
         &self,
         now: Millis,
-        id: ChannelId,
+        row: &'a ChannelRow,
+        rules: &ChannelRules,
+    ) -> (u64, impl Iterator<Item = &'a LineEntry> + use<'a>) {
+        let mut rules = *rules;
+        if self.level >= FeatureLevel::SEVENTH {
+            // Reads skip only a line whose purge is an hour overdue, as it is just after an upgrade.
+            rules.keep = u16::MAX;
+            rules.max_age_h = rules.max_age_h.saturating_add(1);
+        }
+        row.kept(&rules, self.moment(now))
+    }
+
+    fn state_of(
+        &self,
+        now: Millis,
+        row: &ChannelRow,
         rules: &ChannelRules,
         after: u64,
         is_deleted: IsDeleted<'_>,
     ) -> ChannelState {
         let mut state = ChannelState::empty(after);
-        let Some(row) = self.parts.channels.get(&id) else { return state };
-
-        let (dropped, entries) = row.kept(rules, self.moment(now));
+        let (dropped, entries) = self.shown(now, row, rules);
         state.dropped = dropped;
         for entry in entries {
             if entry.value.is_none() || entry.player.is_some_and(is_deleted) {
@@ -182,6 +223,8 @@ impl Land {
                 state.lines.extend(entry.line());
             }
         }
+        state.removed.extend(row.displaced().filter(|number| *number > dropped));
+        state.removed.sort_unstable();
         state
     }
 
@@ -222,7 +265,7 @@ impl Land {
         }
     }
 
-    fn moment(&self, time: Millis) -> Moment {
+    pub(super) fn moment(&self, time: Millis) -> Moment {
         Moment { time, ticks: self.parts.journal.ticks() }
     }
 }

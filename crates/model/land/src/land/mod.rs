@@ -9,7 +9,7 @@
 //! | `trades` | offers, and the atomic commit of trades |
 //! | `actions`, `access`, `accounts` | keyed commands; bans and revocations; registration, logins, progress and deletion |
 //! | `documents`, `shared_documents`, `changes` | a studio's own data; its atomic changes |
-//! | `channels` | posts, reports, removals and reads of lines |
+//! | `channels`, `sweep` | posts, reports, removals and reads of lines; the search for lines to purge |
 //! | `notices` | what has changed, and the events for the history service |
 //! | `persistence`, `cache`, `paged_parts` | checkpoints, splits and merges; loading and evicting pages |
 //! | `audit`, `reconcile` | checks of a whole world; its repair after a shard has lost the end of its log |
@@ -33,6 +33,7 @@ mod payments;
 mod persistence;
 pub mod reconcile;
 mod shared_documents;
+pub mod sweep;
 mod tenures;
 pub mod trades;
 mod views;
@@ -66,6 +67,9 @@ use world::rules::logic::Verdict;
 use world::{
     Acorns, Command, EventKind, FeatureLevel, Millis, Outcome, PlayerName, RuleBook, TerrainMap, WorldEvent, WorldSeed,
 };
+
+/// More changes of one field than a lost history can have had.
+pub const SKIPPED_VERSIONS: u32 = 1_000_000;
 
 paged_parts! {
     /// The replicated state of a land.
@@ -164,9 +168,17 @@ impl Land {
     }
 
     /// Gives every field that changes from now on a version above `floor`, so that no version of a lost history is used again. The numbers
-    /// of lines skip ahead with it.
+    /// of lines skip ahead with it, and from feature level 7 those of offers.
     pub fn skip_versions(&mut self, floor: u32) {
         self.parts.chunks.skip_versions(floor);
+    }
+
+    /// Skips the versions of a history that was lost at `now`, in a world whose fields have versions up to `highest`. The floor follows the
+    /// clock, so it also exceeds that of an earlier return to the same state.
+    pub fn skip_lost_numbers(&mut self, now: Millis, highest: u32) {
+        let clock = now.epoch_seconds();
+        let past_known = highest.max(self.version_floor()).saturating_add(SKIPPED_VERSIONS + clock % SKIPPED_VERSIONS);
+        self.skip_versions(clock.max(past_known));
     }
 
     /// See [`Land::skip_versions`].

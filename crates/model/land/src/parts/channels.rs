@@ -5,11 +5,13 @@ use super::table::Row;
 use crate::page::{LazyPage, PageFault, PageKey};
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
-use world::channel::{ChannelAddress, ChannelId, Line, Stamp};
+use world::channel::{ChannelAddress, ChannelId, Line, Purge, Stamp};
 use world::rules::channels::ChannelRules;
 use world::{Json, Millis, PlayerName};
 
 const HOUR_MS: u64 = 3_600_000;
+/// The displaced lines that a row remembers for its subscribers. One who lacks more posts gets the whole channel.
+const MAX_DISPLACED: usize = 64;
 
 pub type Channels = PagedTable<ChannelRow>;
 
@@ -21,6 +23,9 @@ pub struct ChannelRow {
     /// The highest number that is no longer kept.
     dropped: u64,
     entries: VecDeque<LineEntry>,
+    /// The numbers of the latest lines that their own authors have displaced, in the order of that. Omitted below feature level 7.
+    #[serde(default, skip_serializing_if = "VecDeque::is_empty")]
+    displaced: VecDeque<u64>,
 }
 
 /// A line, or the tombstone that tells followers of its removal.
@@ -47,9 +52,14 @@ impl LineEntry {
         Some(Line::new(self.stamp, self.player, self.value.clone()?))
     }
 
-    fn has_expired(&self, rules: &ChannelRules, now: Moment) -> bool {
+    /// The time at which the line expires; `None` while it also waits for a tick.
+    pub fn expiry(&self, rules: &ChannelRules, ticks: u64) -> Option<Millis> {
         let hours = u64::from(rules.max_age_h);
-        now.time.0.saturating_sub(self.stamp.time.0) >= hours * HOUR_MS && now.ticks.saturating_sub(self.tick) >= hours
+        (ticks.saturating_sub(self.tick) >= hours).then(|| self.stamp.time.plus(hours * HOUR_MS))
+    }
+
+    fn has_expired(&self, rules: &ChannelRules, now: Moment) -> bool {
+        self.expiry(rules, now.ticks).is_some_and(|expiry| expiry <= now.time)
     }
 }
 
@@ -58,8 +68,32 @@ impl ChannelRow {
         self.address.as_ref()
     }
 
-    /// The highest number that the rules do not keep at `now`, and the entries above it. Only a post erases the others.
-    pub fn kept(&self, rules: &ChannelRules, now: Moment) -> (u64, impl Iterator<Item = &LineEntry>) {
+    /// The highest number that the row no longer has.
+    pub fn dropped(&self) -> u64 {
+        self.dropped
+    }
+
+    /// The number of the latest line.
+    pub fn last(&self) -> u64 {
+        self.entries.back().map_or(self.dropped, |entry| entry.stamp.number)
+    }
+
+    pub fn displaced(&self) -> impl Iterator<Item = u64> {
+        self.displaced.iter().copied()
+    }
+
+    /// Whether the row can tell a subscriber who has the lines up to `after` all that has changed since.
+    pub fn can_resume(&self, after: u64) -> bool {
+        let missed = self.last().checked_sub(after);
+        missed.is_some_and(|posts| self.displaced.len() < MAX_DISPLACED || posts <= MAX_DISPLACED as u64)
+    }
+
+    /// The highest number that the rules do not keep at `now`, and the entries above it. A post or a purge erases the others.
+    pub fn kept<'a>(
+        &'a self,
+        rules: &ChannelRules,
+        now: Moment,
+    ) -> (u64, impl Iterator<Item = &'a LineEntry> + use<'a>) {
         let surplus = self.entries.len().saturating_sub(rules.keep.into());
         let expired = self.entries.iter().take_while(|entry| entry.has_expired(rules, now)).count();
         let first = surplus.max(expired);
@@ -70,17 +104,49 @@ impl ChannelRow {
 
     /// Appends a line whose number is above `floor`.
     pub fn append(&mut self, post: NewLine, rules: &ChannelRules, now: Moment, floor: u64) -> Stamp {
-        let last = self.entries.back().map_or(self.dropped, |entry| entry.stamp.number);
-        let stamp = Stamp { number: last.max(floor) + 1, time: now.time };
-        let NewLine { channel, player, value } = post;
+        let stamp = Stamp { number: self.last().max(floor) + 1, time: now.time };
+        let NewLine { channel, player, value, has_quota } = post;
+        if let Some(author) = player.filter(|_| has_quota) {
+            self.displace(author, rules, now);
+        }
 
         self.address = Some(channel);
         self.entries.push_back(LineEntry { stamp, tick: now.ticks, player, value: Some(value), is_reported: false });
 
         let (dropped, _) = self.kept(rules, now);
-        self.dropped = dropped;
-        while self.entries.pop_front_if(|entry| entry.stamp.number <= dropped).is_some() {}
+        self.drop_through(dropped);
         stamp
+    }
+
+    /// Removes the oldest line of `author`, if the channel is full and the author holds a quarter of it.
+    fn displace(&mut self, author: PlayerName, rules: &ChannelRules, now: Moment) {
+        let is_own = |entry: &LineEntry| entry.player == Some(author);
+        let keep = usize::from(rules.keep);
+        let is_full = self.kept(rules, now).1.count() == keep;
+        if !is_full || 4 * self.entries.iter().filter(|entry| is_own(entry)).count() < keep {
+            return;
+        }
+
+        // The channel's oldest line is dropped as usual.
+        let oldest = self.entries.iter().position(is_own).filter(|at| *at > 0);
+        self.displaced.extend(oldest.and_then(|at| self.entries.remove(at)).map(|entry| entry.stamp.number));
+        if self.displaced.len() > MAX_DISPLACED {
+            self.displaced.pop_front();
+        }
+    }
+
+    /// Drops the purge's old lines, and leaves tombstones of its hidden ones.
+    pub fn purge(&mut self, purge: &Purge) {
+        self.drop_through(purge.through);
+        for entry in self.entries.iter_mut().filter(|entry| purge.hidden.binary_search(&entry.stamp.number).is_ok()) {
+            entry.value = None;
+        }
+    }
+
+    fn drop_through(&mut self, number: u64) {
+        while let Some(entry) = self.entries.pop_front_if(|entry| entry.stamp.number <= number) {
+            self.dropped = entry.stamp.number;
+        }
     }
 
     pub fn entry_mut(&mut self, number: u64) -> Option<&mut LineEntry> {
@@ -93,6 +159,8 @@ pub struct NewLine {
     pub channel: ChannelAddress,
     pub player: Option<PlayerName>,
     pub value: Json,
+    /// Whether an author who holds a quarter of the full channel displaces an own line, and not the oldest.
+    pub has_quota: bool,
 }
 
 impl Row for ChannelRow {
@@ -115,7 +183,7 @@ impl Row for ChannelRow {
 
     fn extra_bytes(&self) -> usize {
         let values: usize = self.entries.iter().filter_map(|entry| entry.value.as_ref()).map(Json::bytes).sum();
-        self.entries.len() * size_of::<LineEntry>() + values
+        self.entries.len() * size_of::<LineEntry>() + values + self.displaced.len() * size_of::<u64>()
     }
 }
 

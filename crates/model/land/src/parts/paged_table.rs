@@ -11,6 +11,7 @@ use crate::page::{self, Checkpoint, LazyPage, PageError, PageKey};
 use primitives::part::{Cut, PageWriter, Part, Size, btree_bytes};
 use std::cell::Cell;
 use std::collections::BTreeMap;
+use std::ops::Bound;
 use world::FeatureLevel;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -114,7 +115,18 @@ impl<R: PagedRow> PagedTable<R> {
     }
 
     pub fn resident(&self) -> impl Iterator<Item = (&R::Key, &R)> {
-        self.resident.iter().filter_map(|(key, cached)| Some((key, cached.row.as_ref()?)))
+        self.resident_after(None)
+    }
+
+    /// The resident rows after the key `after`, in order.
+    pub fn resident_after(&self, after: Option<R::Key>) -> impl Iterator<Item = (&R::Key, &R)> {
+        let rows = self.resident.range((after.map_or(Bound::Unbounded, Bound::Excluded), Bound::Unbounded));
+        rows.filter_map(|(key, cached)| Some((key, cached.row.as_ref()?)))
+    }
+
+    /// Whether a row may be only in the store.
+    pub fn has_evicted(&self) -> bool {
+        !self.stored.is_empty()
     }
 
     /// Whether the table has never had a row, as far as it knows.

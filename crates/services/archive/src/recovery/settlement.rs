@@ -6,14 +6,11 @@ use super::salvage::Salvaged;
 use crate::audit::{audit_fields, owners_without_camp};
 use crate::error::Error;
 use crate::replay::Replay;
-use land::{Discrepancy, chunks_in_trades, players_with_half_a_change, settle_pending};
+use land::{Discrepancy, SKIPPED_VERSIONS, chunks_in_trades, players_with_half_a_change, settle_pending};
 use paxos::{NodeId, Slot};
 use placement::ShardId;
 use std::collections::{BTreeMap, BTreeSet};
 use world::{Bucket, Millis, PlayerName};
-
-/// More changes of one field than a lost history can have had.
-const SKIPPED_VERSIONS: u32 = 1_000_000;
 
 /// What a recovery loses or may lose.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -24,6 +24,7 @@ pub(super) fn applied(order: &Order, job: Option<JobId>) {
         Order::PolicyFiles(policy) => info!(policy = ?policy.to_string(), "the files of all nodes agree on a policy"),
         Order::Identify(world, _) => info!(%world, "the world has an id"),
         Order::Expel(nodes, _) => info!(lost = ?nodes, "lost nodes removed by a recovery"),
+        Order::RolledBack(_) => info!("a rollback is announced"),
         Order::Rotate(step) => match &**step {
             RotationStep::Trust(kind, rotation) => info!(%kind, number = rotation.number, "a key rotation begins"),
             RotationStep::Drop(kind, number) => info!(%kind, number, "a key rotation drops the old key"),

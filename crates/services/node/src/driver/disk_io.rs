@@ -79,6 +79,7 @@ impl Node {
                 tracing::info!(%shard, "shard merged into its left neighbour");
                 self.host.handle_merged(shard);
             }
+            PageDone::Scanned(pages) => self.host.handle_scanned(clock::now(), pages.as_deref()),
             PageDone::Loaded(shard, wanted, page) => {
                 self.telemetry.chunk_loaded();
                 self.host.handle_page(shard, wanted, page.as_deref())?;

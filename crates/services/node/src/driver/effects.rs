@@ -45,6 +45,7 @@ impl Node {
                 self.submit_log(LogJob::Read(read))?;
             }
             Effect::LoadPage(shard, page) => self.submit_page(PageJob::Load(shard, page))?,
+            Effect::ScanPages(shard, after) => self.submit_page(PageJob::Scan(shard, after))?,
             Effect::Checkpoint(shard, delta) => self.submit_page(PageJob::Commit(shard, delta))?,
             Effect::ReadPart(read) => self.submit_page(PageJob::ReadPart(read))?,
             Effect::SendPart(node, frame) => {

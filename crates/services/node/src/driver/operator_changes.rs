@@ -138,6 +138,7 @@ fn describe_control(ask: &ControlAsk) -> Option<(&'static str, String)> {
             let shards: Vec<String> = shards.iter().map(|shard| format!("shard {shard}")).collect();
             (if *is_pinned { "pin" } else { "unpin" }, shards.join(", "))
         }
+        ControlAsk::AnnounceRollback(_) => ("announce-rollback", String::new()),
         ControlAsk::PauseBalancing(is_paused) => ("balancing", if *is_paused { "pause" } else { "resume" }.to_owned()),
         ControlAsk::Restart(RestartStep::Begin { of, .. }) => ("rolling-restart", format!("begin with {of} nodes")),
         ControlAsk::Restart(RestartStep::End(id)) => {

@@ -204,6 +204,7 @@ impl Cluster {
                     self.oracle.report(self.now, "storage", format!("{node}: {error}"));
                 }
             }
+            Ok(Completion::Scanned(pages)) => host.handle_scanned(now, pages.as_deref()),
             Ok(Completion::PartRead(read, found)) => {
                 self.stats.parts += u64::from(found.is_some());
                 host.handle_part_read(now, &read, found);

@@ -37,6 +37,9 @@ impl Cluster {
                 Effect::LoadPage(shard, page) => {
                     queue.schedule(machine.disk_mut().load(time, random, shard, page), page_done());
                 }
+                Effect::ScanPages(shard, after) => {
+                    queue.schedule(machine.disk_mut().scan(time, random, shard, after), page_done());
+                }
                 Effect::Checkpoint(shard, delta) => {
                     stats.pages += delta.pages.len() as u64;
                     queue.schedule(machine.disk_mut().checkpoint(time, random, shard, delta), page_done());

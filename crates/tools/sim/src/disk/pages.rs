@@ -16,6 +16,7 @@ const PART_BYTES: usize = 700;
 pub(super) enum PageJob {
     Checkpoint(ShardId, CheckpointDelta),
     Load(ShardId, land::LazyPage),
+    Scan(ShardId, Bytes),
     ReadPart(PartRead),
     Unpin(ShardId),
     Stage(SnapshotPart),
@@ -24,7 +25,7 @@ pub(super) enum PageJob {
 
 impl PageJob {
     pub(super) fn is_write(&self) -> bool {
-        !matches!(self, Self::Load(..) | Self::ReadPart(_) | Self::Unpin(_))
+        !matches!(self, Self::Load(..) | Self::Scan(..) | Self::ReadPart(_) | Self::Unpin(_))
     }
 }
 
@@ -138,6 +139,7 @@ impl Disk {
                 let page = self.pages.page(shard, &wanted.key().to_bytes())?;
                 Completion::Page(shard, wanted, page)
             }
+            PageJob::Scan(shard, after) => Completion::Scanned(self.pages.scan(shard, &after, PART_BYTES)?),
             PageJob::ReadPart(read) => {
                 let PartRead { shard, slot, after, .. } = &read;
                 let found = storage::next_part(&mut self.pages, *shard, *slot, after.as_deref(), PART_BYTES)?;

@@ -18,7 +18,7 @@ pub(super) struct Gap {
     pub shard: ShardId,
     pub seen: Position,
     pub cells: Option<BTreeSet<u16>>,
-    pub last_line: u64,
+    pub lines: (u64, u64),
 }
 
 pub(crate) struct Sources<'a> {

@@ -32,13 +32,13 @@ pub(super) struct Subscription {
     is_dirty: bool,
     /// The cells that the client lacks; `None` for all.
     cells: Option<BTreeSet<u16>>,
-    /// The client has a channel's lines up to this number.
-    last_line: u64,
+    /// The client has a channel's lines above the first number, and up to the second.
+    lines: (u64, u64),
 }
 
 impl Subscription {
     pub fn new(Subscribe { id, resume }: Subscribe) -> Self {
-        Self { id, resume, is_confirmed: false, is_dirty: true, cells: None, last_line: 0 }
+        Self { id, resume, is_confirmed: false, is_dirty: true, cells: None, lines: (0, 0) }
     }
 
     pub fn id(&self) -> u64 {
@@ -87,14 +87,10 @@ impl Subscription {
         }
 
         // Subscribers who were up to date lack the same change.
-        let gap = Gap { topic, shard, seen, cells: self.cells.clone(), last_line: self.last_line };
+        let gap = Gap { topic, shard, seen, cells: self.cells.clone(), lines: self.lines };
         let update = sources.read_once(gap, |sources| self.read(topic, resume, sources))?;
         if let Update::State { reply, receipt, .. } = &update {
-            if let Reply::Record(record) = reply
-                && let RecordReply::Channel(channel) = &**record
-            {
-                self.last_line = channel.last();
-            }
+            self.lines = lines_in(reply).unwrap_or_default();
             self.resume = Some(Resume { shard, seen: (shard, receipt.slot) });
             self.note_sent();
         }
@@ -111,12 +107,14 @@ impl Subscription {
                 documents = sources.replicas().get(shard)?.state().game()?.public_documents(chunk, self.cells.as_ref());
                 fields
             }
-            TopicKind::Record(mut query) => {
-                if let RecordQuery::Channel(_, after) = &mut query {
-                    *after = self.last_line;
-                }
-                sources.peek(shard, &Query::Record(Box::new(query)))?
+            TopicKind::Record(RecordQuery::Channel(id, _)) => {
+                let mut read = |after| sources.peek(shard, &Query::Record(Box::new(RecordQuery::Channel(id, after))));
+                let update = read(self.lines.1)?;
+                // Below feature level 7, later rules or a merge can revive lines that the client has dropped.
+                let has_revived = lines_in(&update.0).is_some_and(|(dropped, _)| dropped < self.lines.0);
+                if has_revived { read(0)? } else { update }
             }
+            TopicKind::Record(query) => sources.peek(shard, &Query::Record(Box::new(query)))?,
             TopicKind::Tiles(_) => return Some(Update::Moved),
         };
         let receipt = sources.receipt(shard)?;
@@ -157,4 +155,10 @@ impl Subscription {
     fn note_sent(&mut self) {
         (self.is_confirmed, self.is_dirty, self.cells) = (true, false, Some(BTreeSet::new()));
     }
+}
+
+/// The highest dropped number and the highest number of all, if `reply` is the update of a channel.
+fn lines_in(reply: &Reply) -> Option<(u64, u64)> {
+    let Reply::Record(record) = reply else { return None };
+    if let RecordReply::Channel(channel) = &**record { Some((channel.dropped, channel.last())) } else { None }
 }

@@ -2,9 +2,10 @@
 
 use super::actions::act;
 use super::*;
+use crate::Sweep;
 use ::actions::journal::JournalFilter;
 use ::actions::{Action, ActionOutcome, OwnAction};
-use world::channel::{ChannelAddress, ChannelHolder, LineId, Post};
+use world::channel::{ChannelAddress, ChannelHolder, ChannelState, LineId, Post, Purge};
 use world::document::Reader;
 use world::{Change, DocumentKey, Edit, Json};
 
@@ -16,6 +17,7 @@ const LOGIC: &str = "
         { name = 'council', on = 'chunk', read = 'landowners', post = 'service', keep = 3, max_bytes = 9 },
         { name = 'board', on = 'key', read = 'readers', post = 'readers', readers = 'members', keep = 3, max_bytes = 9 },
         { name = 'mail', on = 'player', read = 'owner', post = 'anybody', keep = 3, max_bytes = 9 },
+        { name = 'box', on = 'player', read = 'owner', post = 'anybody', keep = 8, max_bytes = 9 },
     ]
 ";
 
@@ -40,7 +42,7 @@ fn set_members(land: &mut Land, member: &str) {
 fn channel(name: &str) -> ChannelAddress {
     let holder = match name {
         "board" => ChannelHolder::Key("elks".parse().unwrap()),
-        "mail" => ChannelHolder::Player(super::name("sid")),
+        "mail" | "box" => ChannelHolder::Player(super::name("sid")),
         _ => ChannelHolder::Chunk(claimable(1)[0].chunk()),
     };
     ChannelAddress { name: name.parse().unwrap(), holder }
@@ -176,4 +178,120 @@ fn a_deletion_hides_the_players_lines_and_erases_the_mailbox() {
     act(&mut land, "", Action::Close(name("sid"))).outcome.unwrap();
     assert!(land.take_changes().contains(&(PageKey::Lines(channel("mail").id(land.seed())), None)));
     assert_eq!(post(&mut land, "scrat", "mail"), Err("no_such_player"));
+}
+
+/// Sweeps `land`, whose store has these pages. Returns the purges, and the next expiry.
+fn sweep(land: &Land, stored: &[(Vec<u8>, Vec<u8>)], now: u64, deleted: &str) -> (Vec<Purge>, Option<Millis>) {
+    let (mut sweep, mut purges) = (Sweep::default(), Vec::new());
+    while !sweep.is_done() {
+        let first = stored.partition_point(|(key, _)| sweep.stored_after().is_none_or(|after| &key[..] <= after));
+        let pages = &stored[first..stored.len().min(first + 2)];
+        purges.extend(land.sweep(&mut sweep, pages, Millis(now), &|player| player == name(deleted)).purges);
+    }
+    (purges, sweep.next_expiry())
+}
+
+fn purge(land: &mut Land, purges: Vec<Purge>) {
+    for purge in purges {
+        act(land, "purge", Action::Purge(Box::new(purge))).outcome.unwrap();
+    }
+}
+
+#[test]
+fn a_sweep_finds_hidden_lines_in_memory_and_in_the_store_without_loading_a_row() {
+    let mut land = village();
+    land.raise(FeatureLevel::SEVENTH);
+    let mailbox = |nth| ChannelAddress { holder: ChannelHolder::Player(name(&format!("p{nth}"))), ..channel("mail") };
+    for nth in 0..100 {
+        land.apply(Millis(0), &name(&format!("p{nth}")), &Command::Register);
+        for author in ["sid", "scrat"] {
+            post_at(&mut land, 0, author, Box::new(Post { channel: mailbox(nth), ..*line("mail", "1") })).unwrap();
+        }
+    }
+    let resident = sweep(&land, &[], 0, "scrat").0;
+    assert!(resident.len() == 100 && resident.iter().all(|purge| (purge.through, &purge.hidden[..]) == (0, &[2])));
+
+    let pages = land.take_changes().into_iter().filter_map(|(key, page)| Some((key.to_bytes(), page?)));
+    let stored: Vec<_> = pages.collect::<std::collections::BTreeMap<_, _>>().into_iter().collect();
+    while land.evict_cold(usize::MAX) + land.evict_cold(usize::MAX) > 0 {}
+    let loaded = land.loaded_pages();
+
+    let found = sweep(&land, &stored, 0, "scrat").0;
+    assert!(found.len() == 100 && resident.iter().all(|purge| found.contains(purge)));
+    assert_eq!(land.loaded_pages(), loaded);
+}
+
+#[test]
+fn a_purge_erases_even_a_channels_last_line_and_no_merge_revives_it() {
+    let mut land = village();
+    land.raise(FeatureLevel::SEVENTH);
+    post_at(&mut land, 0, "sid", line("town", "\"secret\"")).unwrap();
+    assert_eq!(sweep(&land, &[], 9 * HOUR_MS, "nobody"), (vec![], None), "the line waits for two ticks");
+
+    land.tick(2);
+    assert_eq!(sweep(&land, &[], HOUR_MS, "nobody"), (vec![], Some(Millis(2 * HOUR_MS))));
+    assert_eq!([2, 3].map(|hours| numbers(&land, hours * HOUR_MS, "town").len()), [1, 1]);
+
+    let (purges, _) = sweep(&land, &[], 2 * HOUR_MS, "nobody");
+    purge(&mut land, purges);
+    let pages = land.take_changes().into_iter().filter_map(|(_, page)| page);
+    assert!(!pages.map(|page| String::from_utf8_lossy(&page).into_owned()).any(|page| page.contains("secret")));
+    assert_eq!(numbers(&land, 0, "town"), [0; 0], "an earlier time, as after a merge, shows no more");
+    assert_eq!(post(&mut land, "sid", "town"), Ok(2));
+}
+
+#[test]
+fn a_read_skips_a_line_whose_purge_is_an_hour_overdue() {
+    let mut land = village();
+    post(&mut land, "sid", "town").unwrap();
+    land.tick(3);
+    land.raise(FeatureLevel::SEVENTH);
+    assert_eq!([3 * HOUR_MS - 1, 3 * HOUR_MS].map(|now| numbers(&land, now, "town").len()), [1, 0]);
+}
+
+#[test]
+fn a_sender_with_a_quarter_of_a_full_mailbox_displaces_an_own_line_from_level_7() {
+    for (level, kept) in [(FeatureLevel::SIXTH, [195, 196]), (FeatureLevel::SEVENTH, [1, 2])] {
+        let mut land = village();
+        land.raise(level);
+        act(&mut land, "prize", Action::Post(line("box", "1"))).outcome.unwrap();
+        post(&mut land, "sid", "box").unwrap();
+
+        let id = channel("box").id(land.seed());
+        let update = |land: &Land, after| land.channel_state(Millis(0), id, after, &|_| false).unwrap();
+        // One subscriber gets every update, one lags a little, and one by more than the row remembers.
+        let mut subscribers = [1, 10, 100].map(|every| (every, ChannelState::empty(0)));
+        for nth in 1..=200 {
+            post(&mut land, "scrat", "box").unwrap();
+            for (_, state) in subscribers.iter_mut().filter(|(every, _)| nth % every == 0) {
+                *state = state.clone().extended(update(&land, state.last()));
+                assert_eq!(*state, update(&land, 0));
+            }
+        }
+        assert_eq!(numbers(&land, 0, "box"), [&kept[..], &[197, 198, 199, 200, 201, 202]].concat());
+    }
+}
+
+#[test]
+fn a_sender_below_a_quarter_of_a_full_mailbox_drops_its_oldest_line() {
+    let mut land = village();
+    land.raise(FeatureLevel::SEVENTH);
+    for author in ["sid"; 7].into_iter().chain(["scrat"; 3]) {
+        post(&mut land, author, "box").unwrap();
+    }
+    assert_eq!(numbers(&land, 0, "box"), [2, 3, 4, 5, 6, 7, 9, 10]);
+}
+
+#[test]
+fn a_later_return_to_the_same_state_skips_to_higher_numbers() {
+    const IN_2027: u64 = 1_800_000_000_000;
+    for highest in [0, 500_000_000] {
+        let [first, second] = [IN_2027, IN_2027 + 1_000].map(|now| {
+            let mut land = village();
+            land.skip_lost_numbers(Millis(now), highest);
+            assert!(land.version_floor() >= highest + crate::SKIPPED_VERSIONS);
+            post(&mut land, "sid", "town").unwrap()
+        });
+        assert!(first + 1_000_000 < second && second < 1 << 53, "{first}, {second}");
+    }
 }

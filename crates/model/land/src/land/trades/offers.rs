@@ -14,6 +14,8 @@ use world::{
 };
 
 const MIN_LIFETIME: Millis = Millis(1_000);
+/// The numbers of offers continue at this multiple of the [floor of versions](Land::skip_versions), which rises by one in a second.
+const OFFERS_PER_VERSION: u64 = 1_000;
 
 impl Land {
     /// A player's active trades, and the most recently ended ones.
@@ -75,7 +77,11 @@ impl Land {
         asker: Asker,
     ) -> Result<ErrandId, Rejection> {
         self.admit_errand(player, Acorns::ZERO)?;
-        let offer = self.update_activity(player, |activity| activity.book_mut().make_offer(now, player, offer))?;
+        let floor = if self.level >= FeatureLevel::SEVENTH { self.version_floor() } else { 0 };
+        let offer = self.update_activity(player, |activity| {
+            activity.book_mut().skip_offers(u64::from(floor) * OFFERS_PER_VERSION);
+            activity.book_mut().make_offer(now, player, offer)
+        })?;
         if self.level >= FeatureLevel::THIRD && offer.gives.fields.len() + offer.wants.fields.len() > 0 {
             return Ok(self.begin_appraisal(offer, asker));
         }

@@ -246,3 +246,9 @@ impl Part<PageKey> for Journal {
         self.segments.absorb(other.segments);
     }
 }
+
+/// The entries in the page of a segment.
+pub fn entries_in_segment(id: SegmentId, page: &[u8]) -> Result<Vec<JournalEntry>, PageError> {
+    let (_, body) = segment::Body::decode(page).map_err(|fault| fault.at(PageKey::JournalSegment(id)))?;
+    Ok(body.rows().iter().map(|row| body.entry(row)).collect())
+}
