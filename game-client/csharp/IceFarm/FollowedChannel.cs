@@ -52,7 +52,8 @@ namespace IceFarm
             var earlier = update.HasGap ? Array.Empty<Line>() : Lines;
             var removed = update.Removed.ToHashSet();
 
-            Lines = earlier.Where(line => !removed.Contains(line.Number)).Concat(update.Lines).TakeLast(keep).ToArray();
+            var kept = earlier.Where(line => !removed.Contains(line.Number) && update.Keeps(line.Number));
+            Lines = kept.Concat(update.Lines).TakeLast(keep).ToArray();
             Next = update.Next;
             Raise(() => Changed?.Invoke(update));
         }

@@ -28,6 +28,14 @@ namespace IceFarm.Tests
             Assert.Sequence(Numbers(town), Far + 9);
         }
 
+        public static void AFollowerDiscardsTheLinesThatAreNotKept()
+        {
+            var fake = Playing();
+            var town = Following(fake, 1, 2);
+            Push(fake, ",'kept':[[1,1],[3,3]]", 3);
+            Assert.Sequence(Numbers(town), 1, 3);
+        }
+
         public static void TheLinesOfAnotherWorldAreForgotten()
         {
             var fake = Playing();

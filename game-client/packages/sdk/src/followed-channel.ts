@@ -97,25 +97,28 @@ export class FollowedChannel extends Emitter<Events> {
     if (this.#game.supports("channels")) this.#game.unlisten(this.#id);
   }
 
-  #learn({ lines, removed = [], gap = false, next }: PushedLines): void {
+  #learn({ lines, removed = [], gap = false, next, kept }: PushedLines): void {
     const isFirst = this.#state !== "confirmed";
     this.#state = "confirmed";
     this.#backoff.reset();
 
     const before = this.#lines;
-    const after = this.#after;
+    // A gap with a lower `next` says that the channel's numbers have gone back.
+    const after = gap && next < this.#after ? 0 : this.#after;
     // After a gap the channel has dropped all that is held here, and would not report a removal of it.
     const held = gap ? [] : before.filter(({ number }) => !removed.includes(number));
-    this.#lines = this.#withinLimits([...held, ...lines.filter(({ number }) => number > after)]);
+    const merged = [...held, ...lines.filter(({ number }) => number > after)];
+    const isKept = ({ number }: Line) => kept?.some(([first, last]) => first <= number && number <= last);
+    this.#lines = kept ? merged.filter(isKept) : this.#withinLimits(merged);
     this.#after = Math.max(after, next);
 
-    const kept = new Set(this.#lines);
+    const remaining = new Set(this.#lines);
     const added = this.#lines.filter(({ number }) => number > after);
-    const gone = before.filter((line) => !kept.has(line)).map(({ number }) => number);
+    const gone = before.filter((line) => !remaining.has(line)).map(({ number }) => number);
     if (isFirst || gap || added.length > 0 || gone.length > 0) this.emit("change", { added, removed: gone, gap });
   }
 
-  /** The gateway does not say which lines the channel drops, so its limits are applied here. */
+  /** A gateway before version 0.7.0 does not say which lines the channel keeps, so its limits are applied here. */
   #withinLimits(lines: readonly Line[]): readonly Line[] {
     const entry = this.#game.rules?.channels?.find(({ name }) => name === this.address.name);
     if (!entry) return [];

@@ -119,6 +119,24 @@ describe("following", () => {
     push([1, 2]);
   });
 
+  it("a line outside `kept` goes, and an older one inside stays", () => {
+    push([3, 4], {
+      kept: [
+        [1n, 1n],
+        [3n, 4n],
+      ],
+    });
+    expect(numbers()).toEqual([1, 3, 4]);
+    expect(changes.at(-1)?.removed).toEqual([2]);
+  });
+
+  it("a gap with a lower `next` replaces all lines, and a reconnect resumes from there", () => {
+    push([1], { gap: true });
+    expect(changes.at(-1)).toMatchObject({ added: [{ number: 1 }], removed: [1, 2], gap: true });
+    reconnect();
+    expect(afters()).toEqual([1]);
+  });
+
   it("a value is parsed once, and a reconnect resumes after the last number, however large", () => {
     push([2 ** 50]);
     reconnect();
