@@ -1,16 +1,19 @@
-//! The workload of channels: players and a service post to a town, a guild and each other, and support removes lines.
+//! The workload of channels: players and a service post to a town, a guild and each other, and support removes lines and deletes
+//! authors.
 
 use super::Cluster;
 use crate::oracle::PlayerNo;
-use crate::player::Operation;
+use crate::player::{Operation, ServiceAction};
 use crate::test_world::{self, SEED};
-use actions::{Action, ActionOutcome};
+use actions::{AccessChange, Action, ActionOutcome};
 use client_proto::Success;
 use world::channel::{ChannelAddress, ChannelId, LineId, Post};
 use world::{Command, Json, Outcome};
 
 /// The probability that a client also uses a channel when it acts.
 const CHANNEL_PPM: u32 = 400_000;
+/// The probability that it then deletes a player. Only the access list learns of that, so the player goes on farming.
+const DELETION_PPM: u32 = 5_000;
 
 impl Cluster {
     /// A post whose value no other has.
@@ -38,9 +41,15 @@ impl Cluster {
         let channel = *self.random.pick(&self.channels());
         let line = Box::new(LineId { channel, number: self.oracle.lines_of(&channel).len() as u64 });
         let operation = match self.random.below(10) {
+            _ if self.random.chance(DELETION_PPM) => {
+                let deletion = AccessChange::Delete(self.random.pick(&self.players).name());
+                Operation::Action(ServiceAction::Access(deletion, self.random.bits()))
+            }
             0 => Operation::Command(Command::ReportLine(line)),
             1 => Operation::Channel(Action::RemoveLine(line)),
             2..5 => Operation::Channel(Action::Post(self.new_post(channel))),
+            // A node's gate would refuse the post.
+            _ if self.oracle.is_deleted(self.players[number].name()) => return,
             _ => Operation::Command(Command::Post(self.new_post(channel))),
         };
         self.enqueue_op(number, operation, None);

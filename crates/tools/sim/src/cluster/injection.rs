@@ -139,8 +139,15 @@ impl Cluster {
             7 if (roll / 1_024).is_multiple_of(2) => {
                 let version = 2 + u32::try_from(roll / 2_048 % 8).unwrap_or(0);
                 let mut rules = self.plan.rules();
-                (rules.version, rules.mechanics) = (version, world::rules::Mechanics::default());
-                DirectoryAsk::AdoptKeepingMechanics(Box::new(rules))
+                rules.version = version;
+                if self.plan.features.channels {
+                    let keep = 2 + u16::try_from(roll / 16_384 % 12).unwrap_or(0);
+                    rules.mechanics.logic.channels.iter_mut().for_each(|channel| channel.keep = keep);
+                    DirectoryAsk::Adopt(Box::new(rules))
+                } else {
+                    rules.mechanics = world::rules::Mechanics::default();
+                    DirectoryAsk::AdoptKeepingMechanics(Box::new(rules))
+                }
             }
             _ => DirectoryAsk::Pause(JobId(1 + roll / 64 % 4), (roll / 256).is_multiple_of(2)),
         };

@@ -149,7 +149,8 @@ impl Cluster {
         let earlier = mirror.channel.take().unwrap_or_else(|| ChannelState::empty(0));
         let before = earlier.last();
         let whole = mirror.channel.insert(earlier.extended(update));
-        if whole.last() < before {
+        let is_erased = channel.holder.player().is_some_and(|holder| self.oracle.is_deleted(holder));
+        if whole.last() < before && !is_erased {
             self.oracle.report(
                 self.now,
                 "subscriptions",
@@ -222,7 +223,7 @@ impl Cluster {
                     mirror.state.as_ref().is_some_and(|state| **state == land.player_state(&player, state.time))
                 }
                 (Topic::Shared(id), Some(land)) => mirror.shared == Some(land.shared_state(id)),
-                (Topic::Channel(id), Some(land)) => mirror.has_channel(id, land),
+                (Topic::Channel(id), Some(land)) => mirror.has_channel(id, land, self.oracle.land_at(id.bucket())?.1),
                 (Topic::Tiles(block), _) => mirror.has_tiles(block, lands.values()),
                 (_, None) => false,
             };
@@ -241,13 +242,10 @@ impl Mirror {
         has_cheers && has_documents && self.fields.values().eq(&land.touched_in(rect, |_| true))
     }
 
-    /// Lines expire and readers change without an update, so only the lines that both keep are compared.
-    fn has_channel(&self, id: ChannelId, land: &Land) -> bool {
-        let current = land.channel_state(Millis(0), id, 0, &|_| false);
-        self.channel.as_ref().zip(current.ok()).is_some_and(|(own, current)| {
-            let dropped = own.dropped.max(current.dropped);
-            own.last() == current.last() && own.lines_after(dropped).lines == current.lines_after(dropped).lines
-        })
+    /// An update hides the lines of deleted authors, and `land` is read without that filter. So they agree only if those lines are purged.
+    fn has_channel(&self, id: ChannelId, land: &Land, now: Millis) -> bool {
+        let current = land.channel_state(now, id, 0, &|_| false);
+        self.channel.as_ref().zip(current.ok()).is_some_and(|(own, read)| own.lines_after(0) == read.lines_after(0))
     }
 
     fn has_tiles<'a>(&self, block: Block, lands: impl Iterator<Item = &'a Land>) -> bool {

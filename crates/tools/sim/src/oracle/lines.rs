@@ -4,12 +4,12 @@
 
 use super::Oracle;
 use crate::clock::Time;
-use actions::{Acted, Action, ActionOutcome};
+use actions::{AccessChange, Acted, Action, ActionOutcome};
 use shard::game::Output;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::Envelope;
 use world::channel::{ChannelAddress, Line, Post, Stamp};
-use world::{Command, Outcome};
+use world::{Command, Outcome, PlayerName};
 
 /// The lines of a run, as the logs have decided them.
 #[derive(Debug, Default)]
@@ -19,6 +19,7 @@ pub(super) struct LineLog {
     channels: BTreeMap<ChannelAddress, Vec<Line>>,
     values: BTreeSet<String>,
     removed: BTreeSet<(ChannelAddress, u64)>,
+    deleted: BTreeSet<PlayerName>,
 }
 
 impl LineLog {
@@ -35,6 +36,10 @@ impl LineLog {
                 }
                 (Action::RemoveLine(id), Acted { outcome: Ok(_), .. }) => {
                     self.removed.insert((id.channel, id.number));
+                    Ok(())
+                }
+                (Action::Access(AccessChange::Delete(player)), Acted { outcome: Ok(_), .. }) => {
+                    self.deleted.insert(*player);
                     Ok(())
                 }
                 _ => Ok(()),
@@ -56,6 +61,15 @@ impl LineLog {
         Ok(())
     }
 
+    /// Whether a line was removed, has a deleted author, or is in a mailbox where a later line of its author may have displaced it.
+    fn may_be_missing(&self, channel: &ChannelAddress, number: u64) -> bool {
+        let author = self.line(channel, number).and_then(|line| line.player);
+        let mut later = (number + 1..).map_while(|later| self.line(channel, later));
+        let may_be_displaced = channel.holder.player().is_some() && later.any(|line| line.player == author);
+        self.removed.contains(&(*channel, number))
+            || author.is_some_and(|it| may_be_displaced || self.deleted.contains(&it))
+    }
+
     fn line(&self, channel: &ChannelAddress, number: u64) -> Option<&Line> {
         self.channels.get(channel)?.get(usize::try_from(number.checked_sub(1)?).ok()?)
     }
@@ -73,6 +87,11 @@ impl Oracle {
         self.lines.channels.get(channel).map_or(&[], Vec::as_slice)
     }
 
+    /// Whether the log has begun the deletion of `player`.
+    pub fn is_deleted(&self, player: PlayerName) -> bool {
+        self.lines.deleted.contains(&player)
+    }
+
     /// Checks the answer to a post.
     pub fn on_posted(&mut self, time: Time, post: &Post, stamp: Stamp) {
         self.stats.lines += 1;
@@ -82,7 +101,7 @@ impl Oracle {
         }
     }
 
-    /// Checks that `lines` are exactly the log's lines with these `numbers`, in order. Only a removed line may be missing.
+    /// Checks that `lines` are exactly the log's lines with these `numbers`, in order, except those that may be missing.
     pub fn on_lines(
         &mut self,
         time: Time,
@@ -95,7 +114,7 @@ impl Oracle {
         }
 
         let is_shown = |number: &u64| {
-            !self.lines.removed.contains(&(*channel, *number)) || lines.iter().any(|line| line.number == *number)
+            !self.lines.may_be_missing(channel, *number) || lines.iter().any(|line| line.number == *number)
         };
         let expected: Vec<_> =
             numbers.clone().filter(is_shown).map(|number| self.lines.line(channel, number)).collect();

@@ -1,23 +1,31 @@
-//! Channels through a dead leader, absent followers, splits, merges and a recovery.
+//! Channels through a dead leader, absent followers, splits, merges, expiry, deletions and a recovery.
 
 use crate::harness::*;
-use actions::Action;
+use actions::{AccessChange, Action};
 use client_proto::{OpId, Success};
 use placement::ShardId;
-use sim::player::Operation;
-use sim::test_world::{KEPT_LINES, SEED, mail};
+use sim::player::{Operation, ServiceAction};
+use sim::random::Random;
+use sim::test_world::{KEPT_LINES, SEED, chest, guilds, mail};
+use wire::DirectoryAsk;
 use wire::peer::PeerMessage;
 use wire::stream::Topic;
 use world::channel::{ChannelAddress, LineId, Lines};
-use world::{Command, Outcome};
+use world::{Block, Command, Outcome, SharedId, Zoom};
+
+fn plan(players: usize) -> Plan {
+    quiet(7, 3, 3, 4).with(|plan| {
+        plan.features.changes = true;
+        plan.features.channels = true;
+        plan.features.subscriptions = true;
+        plan.features.estate_index = true;
+        plan.workload.players = players;
+    })
+}
 
 /// A cluster, and the mailbox of its first player, who follows it.
 fn followed_mailbox(players: usize) -> (Cluster, ChannelAddress) {
-    let mut cluster = managed_cluster_of(quiet(7, 3, 3, 4).with(|plan| {
-        plan.features.changes = true;
-        plan.features.channels = true;
-        plan.workload.players = players;
-    }));
+    let mut cluster = managed_cluster_of(plan(players));
     must_do(&mut cluster, 0, Operation::Command(Command::Register));
 
     let channel = mail(name(&cluster, 0));
@@ -107,4 +115,123 @@ fn the_number_of_a_line_that_a_recovery_has_lost_is_not_used_again() {
 
     let next = post(&mut cluster, channel);
     assert!(next > lost, "line {next} follows the lost line {lost}");
+}
+
+/// Lets an hour pass on all clocks.
+fn let_an_hour_pass(cluster: &mut Cluster, hours: &mut i64) {
+    *hours += 1;
+    for node in [N1, N2, N3] {
+        cluster.machine_mut(node).set_wall_clock(*hours * 3_600_000);
+    }
+    cluster.run_for(SECOND);
+    cluster.skip_hour();
+}
+
+fn delete(cluster: &mut Cluster, player: usize) {
+    let deletion = AccessChange::Delete(name(cluster, player));
+    must_do(cluster, 0, Operation::Action(ServiceAction::Access(deletion, player as u64)));
+}
+
+fn adopt(cluster: &mut Cluster, version: u32, (keep, max_age_h): (u16, u32)) {
+    let mut rules = plan(1).rules();
+    rules.version = version;
+    for channel in &mut rules.mechanics.logic.channels {
+        (channel.keep, channel.max_age_h) = (keep, max_age_h);
+    }
+    order(cluster, DirectoryAsk::Adopt(Box::new(rules)));
+}
+
+fn await_subscribers(cluster: &mut Cluster, after: &str) {
+    cluster.run_for(SECOND);
+    for _ in 0..10 {
+        assert_no_violation(cluster);
+        if cluster.stale_subscriber().is_none() {
+            return;
+        }
+        cluster.run_for(SECOND);
+    }
+    fail(cluster, &format!("after {after}, {:?}", cluster.stale_subscriber()));
+}
+
+#[test]
+fn after_every_step_of_a_random_history_each_kind_of_follower_has_what_a_read_returns() {
+    const AUTHORS: usize = 6;
+    for seed in 0..4 {
+        let (mut cluster, channel) = followed_mailbox(AUTHORS);
+        let (owner, land) = (name(&cluster, 0), field(&cluster, 0));
+        let tiles = Block::of(Zoom::all().nth(1).expect("a zoom"), land);
+        let chest = SharedId::new(chest(), &guilds()[0]);
+        for topic in [Topic::Player(owner), Topic::Chunk(land.chunk()), Topic::Tiles(tiles), Topic::Shared(chest)] {
+            cluster.subscribe(0, topic);
+        }
+
+        let (mut random, mut hours, mut authors, mut child) = (Random::new(seed), 0, AUTHORS, None);
+        for version in 2..42 {
+            let step = match random.below(12) {
+                0..2 => {
+                    let_an_hour_pass(&mut cluster, &mut hours);
+                    "an hour"
+                }
+                2..4 => {
+                    adopt(&mut cluster, version, (*random.pick(&[2, 8, 16]), *random.pick(&[1, 2, 9])));
+                    "new rules"
+                }
+                4 if authors > 2 => {
+                    authors -= 1;
+                    delete(&mut cluster, authors);
+                    "a deletion"
+                }
+                5 => {
+                    let shard = shard_with(&cluster, channel);
+                    match child.take() {
+                        Some(child) => _ = merge(&mut cluster, child),
+                        None => child = Some(split(&mut cluster, shard)),
+                    }
+                    "a split or a merge"
+                }
+                6 => {
+                    // A restart also leaves the rows in the store alone.
+                    let leader = cluster.leader(shard_with(&cluster, channel));
+                    restart(&mut cluster, leader.unwrap_or(N1));
+                    "a restart"
+                }
+                7 => {
+                    claim_nth(&mut cluster, 0, version as usize);
+                    cluster.subscribe(1 + random.index(AUTHORS - 1), Topic::Channel(channel.id(SEED)));
+                    "a claim and a new follower"
+                }
+                _ => {
+                    for _ in 0..=random.below(6) {
+                        let author = 1 + random.index(authors - 1);
+                        let op = begin_post(&mut cluster, author, channel);
+                        number_of(&mut cluster, author, op);
+                    }
+                    "posts"
+                }
+            };
+            await_subscribers(&mut cluster, &format!("{step} in step {version} of seed {seed}"));
+        }
+
+        delete(&mut cluster, 0);
+        must_do(&mut cluster, 1, Operation::Channel(Action::Close(owner)));
+        await_subscribers(&mut cluster, &format!("the erasure in seed {seed}"));
+    }
+}
+
+#[test]
+fn the_last_line_of_an_idle_channel_expires_on_time_and_a_longer_max_age_does_not_revive_it() {
+    let (mut cluster, channel) = followed_mailbox(2);
+    adopt(&mut cluster, 2, (KEPT_LINES, 1));
+    cluster.run_for(600 * SECOND);
+    post(&mut cluster, channel);
+
+    cluster.run_for(3_590 * SECOND);
+    assert_eq!(followed(&mut cluster, channel, 0, 1).lines.len(), 1);
+    cluster.run_for(12 * SECOND);
+    assert_eq!(followed(&mut cluster, channel, 0, 1).lines, []);
+
+    adopt(&mut cluster, 3, (KEPT_LINES, 24));
+    post(&mut cluster, channel);
+    assert_eq!(followed(&mut cluster, channel, 0, 2).kept, Some(vec![(2, 2)]));
+    await_subscribers(&mut cluster, "the post");
 }
