@@ -1,10 +1,12 @@
 //! Carries the access list and the keyring from the end of an archive into a world that was restored at an earlier point. Unless the
-//! operator says so, a restore must not lift a ban, revive a token, a login or a key, or bring back a deleted account.
+//! operator says so, a restore must not lift a ban, revive a token, a login or a key, or bring back a deleted account or a
+//! [removed line](crate::later_removals).
 
 use crate::catalog::Catalog;
 use crate::chain;
 use crate::checkpoints::FIRST_SHARD;
 use crate::error::Error;
+use crate::later_removals::Removals;
 use crate::layers::LayerReader;
 use crate::layout::{Body, Point, Run, ShardBase};
 use crate::packs::PackReader;
@@ -22,6 +24,7 @@ use std::ops::RangeInclusive;
 use std::pin::pin;
 use wire::{Directory, Envelope, codec};
 use world::access::{AccessEntry, AccessList, AccessRecord};
+use world::channel::LineId;
 use world::standing::{LoginRemoval, Terms};
 use world::{AccountStatus, Millis, PlayerName, Standing};
 
@@ -32,6 +35,8 @@ pub struct Skipped {
     pub deletions: bool,
     /// All bans.
     pub bans: bool,
+    /// All removals of lines.
+    pub removals: bool,
     /// The bans and deletions of these players.
     pub players: BTreeSet<PlayerName>,
 }
@@ -48,6 +53,8 @@ impl Skipped {
 pub struct LaterAccess {
     /// The entries that have changed, as they are now.
     pub changed: Vec<AccessEntry>,
+    /// The lines that were removed again.
+    pub removed: Vec<LineId>,
     /// The players whose ban or deletion was left out.
     pub skipped: BTreeSet<PlayerName>,
     /// The last rotations that the archive knows of.
@@ -66,6 +73,7 @@ pub async fn apply_later_access(
     copy: &AccessList,
 ) -> Result<LaterAccess, Error> {
     let mut merge = AccessMerge::new(world, skips)?;
+    let mut removals = Removals::default();
     let mut damage = None;
 
     // A generation may follow damaged records, so each is read by itself.
@@ -76,14 +84,17 @@ pub async fn apply_later_access(
         .filter(|start| *start > point.record + 1);
     let starts: Vec<u64> = std::iter::once(point.record + 1).chain(starts).chain([catalog.records.end() + 1]).collect();
     for range in starts.windows(2).filter(|range| range[0] < range[1]) {
-        match merge.apply_records(store, range[0]..=range[1] - 1).await {
+        let is_last = range[1] > *catalog.records.end();
+        match merge.apply_records(store, range[0]..=range[1] - 1, (&mut removals, is_last)).await {
             Err(error @ Error::Damaged { .. }) => _ = damage.get_or_insert(error),
             applied => applied?,
         }
     }
 
     copy.after(merge.version).try_for_each(|record| merge.merge_record(record))?;
-    Ok(LaterAccess { damage, ..merge.finish()? })
+    let access = merge.finish()?;
+    let removed = if skips.removals { Vec::new() } else { removals.apply(world)? };
+    Ok(LaterAccess { removed, damage, ..access })
 }
 
 fn first_land(world: &mut Replay) -> Result<&mut Land, Error> {
@@ -134,10 +145,17 @@ impl<'a> AccessMerge<'a> {
                 land.insert_access(AccessRecord { seq: land.access().next_seq(now), entry });
             }
         }
-        Ok(LaterAccess { changed, skipped, keyring: directory.record().keyring.clone(), damage: None })
+        let keyring = directory.record().keyring.clone();
+        Ok(LaterAccess { changed, removed: Vec::new(), skipped, keyring, damage: None })
     }
 
-    async fn apply_records(&mut self, store: &dyn Store, range: RangeInclusive<u64>) -> Result<(), Error> {
+    /// Also collects the `removals`. The audit log outlasts many bases, so only the base of the generation that `is_last` is searched.
+    async fn apply_records(
+        &mut self,
+        store: &dyn Store,
+        range: RangeInclusive<u64>,
+        (removals, is_last): (&mut Removals, bool),
+    ) -> Result<(), Error> {
         let mut records = pin!(chain::read_all(store, range));
         while let Some(record) = records.try_next().await? {
             match record.body {
@@ -146,9 +164,13 @@ impl<'a> AccessMerge<'a> {
                     for base in shards.iter().filter(|base| base.shard == FIRST_SHARD) {
                         self.merge_base(store, base).await?;
                     }
+                    if is_last {
+                        removals.add_base(store, &shards).await?;
+                    }
                 }
                 Body::Log(runs) => {
                     runs.iter().filter(|run| run.shard == FIRST_SHARD).try_for_each(|run| self.apply_run(run))?;
+                    runs.iter().try_for_each(|run| removals.add_run(run))?;
                 }
             }
         }

@@ -20,7 +20,7 @@
 //! | `base`, `archiver` | uploading a base; the rounds of a backup |
 //! | `sequencer`, `follower` | the order of all shards' slots; a whole world that follows a cluster, for the history service |
 //! | `parallel` | work on several threads |
-//! | `restore`, `later_access`, `founding` | replaying an archive; the bans that follow its point; turning the result into a new cluster |
+//! | `restore`, `later_removals`, `later_access`, `founding` | replaying an archive; the removals and bans that follow its point; turning the result into a new cluster |
 //! | `recovery` | recovery without a majority |
 //!
 //! # Invariants
@@ -41,6 +41,7 @@ mod follower;
 mod founding;
 mod inventory;
 mod later_access;
+mod later_removals;
 mod layers;
 mod layout;
 mod lineage;

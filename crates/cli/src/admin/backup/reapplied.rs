@@ -1,4 +1,4 @@
-//! The bans, revocations and deletions that a restore applies again: the options that leave some out, and the list of them.
+//! The bans, revocations, deletions and removals of lines that a restore applies again: the options that leave some out, and the list of them.
 
 use super::present;
 use crate::args::Globals;
@@ -20,6 +20,9 @@ pub struct SkipArgs {
     /// Leave out the bans after the restore point
     #[arg(long = "skip-bans")]
     bans: bool,
+    /// Bring back the lines that were removed after the restore point
+    #[arg(long = "skip-removals")]
+    removals: bool,
     /// Leave out this player's later ban or deletion; once for each player
     #[arg(long = "skip-player", value_name = "NAME")]
     players: Vec<PlayerName>,
@@ -27,7 +30,8 @@ pub struct SkipArgs {
 
 impl SkipArgs {
     pub fn skipped(&self) -> Skipped {
-        Skipped { deletions: self.deletions, bans: self.bans, players: self.players.iter().copied().collect() }
+        let players = self.players.iter().copied().collect();
+        Skipped { deletions: self.deletions, bans: self.bans, removals: self.removals, players }
     }
 }
 
@@ -51,13 +55,22 @@ pub fn report(globals: &Globals, args: &SkipArgs, later: &LaterAccess) -> Result
         );
     }
 
+    let lines: Vec<String> =
+        later.removed.iter().map(|line| format!("line {} in {}", line.number, line.channel)).collect();
+    if !lines.is_empty() {
+        let text = format!("removed {} again (--skip-removals leaves that out)", text::printable(&names(&lines)));
+        present::step(globals, &json!({ "outcome": "removed_lines", "lines": lines }), &text);
+    }
+
     let skipped: Vec<String> = later.skipped.iter().map(ToString::to_string).collect();
     if !skipped.is_empty() {
         let text = format!("left out the ban or deletion of {}", names(&skipped));
         present::step(globals, &json!({ "outcome": "skipped", "players": skipped }), &text);
     }
     if let Some(damage) = &later.damage {
-        stdout::note(format!("bans, revocations, deletions and rotations after this point may be missing: {damage}"));
+        stdout::note(format!(
+            "bans, revocations, deletions, removals and rotations after this point may be missing: {damage}"
+        ));
     }
 
     match args.players.iter().find(|player| !later.skipped.contains(player)) {

@@ -129,7 +129,7 @@ async fn restore(
     let copy = old_keys.as_ref().and_then(OldKeys::access);
     if let Some(end) = catalog.last_round() {
         stdout::note(format_args!(
-            "repeat any ban, revocation or deletion after {}, where the archive ends, unless it is listed below",
+            "repeat any ban, revocation, deletion or removal of a line after {}, where the archive ends, unless it is listed below",
             moment(end.ended)
         ));
     }
