@@ -2,6 +2,7 @@
 //!
 //! The shards keep their ids and ranges. Each begins in configuration 1, which names the new disks, so no node of the old cluster can vote.
 
+use crate::audit::Audit;
 use crate::error::Error;
 use crate::replay::{Replay, inconsistent};
 use land::rebuild_estate_index;
@@ -27,7 +28,7 @@ pub struct NewCluster {
 impl NewCluster {
     /// Assigns the shards as `founding` says, to disks of these incarnations. `keyring` has a rotation that the cluster inherits.
     pub fn new(
-        mut world: Replay,
+        (mut world, audit): (Replay, &Audit),
         founding: &Founding,
         disks: &BTreeMap<NodeId, Incarnation>,
         keyring: &Keyring,
@@ -51,6 +52,10 @@ impl NewCluster {
                 Configuration { number: CONFIGURATION, quorum, standbys: BTreeSet::new(), incarnations },
             );
             shard.state.clear_causes();
+            // Clients remember the versions and numbers of what came after the restore point.
+            if let Some(game) = shard.state.game_mut() {
+                game.land_mut().skip_lost_numbers(now, audit.highest_version);
+            }
             if shard.state.holds(HOME) {
                 let directory = shard.state.directory_mut();
                 *directory = directory.restored(ended.clone(), keyring.clone());

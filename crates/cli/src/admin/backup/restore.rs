@@ -162,7 +162,7 @@ async fn restore(
         .iter()
         .map(|node| Ok((*node, Incarnation(random()?))))
         .collect::<Result<BTreeMap<_, _>, Failure>>()?;
-    let mut new = NewCluster::new(world, &founding, &disks, &keyring, init::now()).map_err(failed)?;
+    let mut new = NewCluster::new((world, &audit), &founding, &disks, &keyring, init::now()).map_err(failed)?;
     for &node in disks.keys() {
         present::step(
             globals,
