@@ -4,6 +4,7 @@ mod clocks;
 mod feed;
 mod folders;
 mod keys;
+mod numbers;
 mod outages;
 mod recoveries;
 mod restores;

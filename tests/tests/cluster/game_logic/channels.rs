@@ -56,7 +56,7 @@ fn a_hundred_players_post_at_once_and_readers_and_followers_agree_on_the_order()
     let players: Vec<Api> =
         (0..100).map(|nth| Api::enter(&cluster, [N1, N2, N3][nth % 3], &format!("p{nth}"))).collect();
     let mut follower = listener(&Api::of(&cluster, N2), &json!({"name": "town", "chunk": [484, 127]}), 0);
-    assert_eq!(follower.control("lines"), json!({"type": "lines", "id": 7, "lines": [], "next": 0}));
+    assert_eq!(follower.control("lines"), json!({"type": "lines", "id": 7, "lines": [], "next": 0, "kept": []}));
 
     let mut posted: Vec<(u64, String)> = std::thread::scope(|scope| {
         let say =
@@ -187,6 +187,65 @@ fn support_finds_and_removes_a_reported_line_and_a_deletion_hides_the_others() {
     assert_eq!(follower.control("lines")["removed"], json!([2]));
     eventually("the lines are hidden", || values(&sid.get(TOWN).expect(200)).is_empty().then_some(()));
     eventually("the report has lost its text", || reports(&support)[0]["line"]["value"].is_null().then_some(()));
+}
+
+/// A socket that merges the messages of a `listen`, as the manual says.
+pub struct Follower {
+    viewer: Viewer,
+    lines: Vec<Value>,
+}
+
+impl Follower {
+    pub fn new(api: &Api, channel: &Value) -> Self {
+        Self { viewer: listener(api, channel, 0), lines: Vec::new() }
+    }
+
+    /// Merges messages until the follower has the lines of a strong read of `path`, and returns their numbers.
+    pub fn await_read(&mut self, api: &Api, path: &str) -> Vec<u64> {
+        let number = |line: &Value| line["number"].as_u64().expect("a number");
+        let read = api.get(&format!("{path}?read=strong")).expect(200);
+        let read: Vec<u64> = read["lines"].as_array().expect("lines").iter().map(number).collect();
+
+        while !self.lines.iter().map(number).eq(read.iter().copied()) {
+            let message = self.viewer.control("lines");
+            let kept: Option<Vec<(u64, u64)>> = must(serde_json::from_value(message["kept"].clone()));
+            let removed = message["removed"].as_array().cloned().unwrap_or_default();
+            self.lines.retain(|line| {
+                let is_in = |(first, last): &(u64, u64)| (*first..=*last).contains(&number(line));
+                let is_kept = kept.as_ref().is_none_or(|kept| kept.iter().any(is_in));
+                is_kept && message["gap"] != true && !removed.contains(&line["number"])
+            });
+            self.lines.extend(message["lines"].as_array().expect("lines").iter().cloned());
+        }
+        read
+    }
+}
+
+#[test]
+fn a_flood_of_mail_spares_older_lines_and_a_socket_has_what_a_read_returns() {
+    let mut cluster = Cluster::prepare("flood", SMALL);
+    cluster.found_with(&CHANNELS.replace("keep = 3", "keep = 8"));
+    cluster.up();
+    let [sid, friend, stranger] = ["sid", "friend", "stranger"].map(|name| Api::enter(&cluster, N1, name));
+    let mut follower = Follower::new(&sid.at(&cluster, N2), &json!({"name": "mail", "player": "sid"}));
+
+    for author in [&service(&cluster, "write"), &friend] {
+        post(author, MAIL, "unread").expect(200);
+    }
+    assert_eq!(follower.await_read(&sid, MAIL), [1, 2]);
+    for _ in 0..20 {
+        post(&stranger, MAIL, "spam").expect(200);
+    }
+    assert_eq!(follower.await_read(&sid, MAIL), [1, 2, 17, 18, 19, 20, 21, 22]);
+    assert_eq!(sid.get(&format!("{MAIL}?read=strong&after=9")).expect(200)["kept"], json!([[1, 2], [17, 22]]));
+
+    post(&friend, MAIL, "more").expect(200);
+    assert_eq!(follower.await_read(&sid, MAIL), [2, 17, 18, 19, 20, 21, 22, 23]);
+    cluster.cli().retry("admin player delete stranger");
+    eventually("the spam is hidden", || {
+        (values(&sid.get(&format!("{MAIL}?read=strong")).expect(200)).len() == 2).then_some(())
+    });
+    assert_eq!(follower.await_read(&sid, MAIL), [2, 23]);
 }
 
 #[test]

@@ -9,12 +9,16 @@
 //! | `economy` | payments, additions, declared rankings, and who has caused a change |
 //! | `retries` | calls that are asked again, batched guards, reused keys, and a server that reads much |
 //! | `other_languages` | JSON as other serializers write it, and conditional requests |
+//! | `private_keys` | JSON with the keys that our parser reserves for itself |
+//! | `markers` | what a deletion leaves of the texts that a player has written |
 
 mod calls;
-mod channels;
+pub mod channels;
 mod documents;
 mod economy;
+mod markers;
 mod other_languages;
+mod private_keys;
 mod retries;
 mod shared;
 
