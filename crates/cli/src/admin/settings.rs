@@ -4,6 +4,7 @@ use super::query::explain_refusal;
 use crate::output::{Failure, stdout, text};
 use crate::session::Session;
 use clap::Subcommand;
+use outbound::mask_urls;
 use placement::{SettingChanges, StoredSettings};
 use serde_json::json;
 use settings::{read_text, stored};
@@ -57,7 +58,9 @@ pub async fn run(session: &Session<'_>, verb: SettingsVerb) -> Result<(), Failur
 
 fn parse_pair(pair: &str) -> Result<(String, Option<String>), Failure> {
     let Some((key, value)) = pair.split_once('=') else {
-        return Err(Failure::usage(format!("{pair:?} has no value")).hint("write KEY=VALUE, such as log=debug"));
+        return Err(
+            Failure::usage(format!("{:?} has no value", mask_urls(pair))).hint("write KEY=VALUE, such as log=debug")
+        );
     };
     let key = key.trim();
     stored::check_key(key).map_err(Failure::usage)?;
@@ -73,7 +76,7 @@ fn read(file: &Path) -> Result<StoredSettings, Failure> {
 async fn show(session: &Session<'_>) -> Result<(), Failure> {
     let controls = session.client.controls().await;
     let StoredSettings(settings) =
-        controls.map_err(|error| explain_refusal(session, "admin settings", &error))?.settings;
+        stored::masked(&controls.map_err(|error| explain_refusal(session, "admin settings", &error))?.settings);
     if session.globals.json {
         return stdout::json(&api_json::StoredSettings { settings, keys: stored::keys().collect() });
     }
@@ -92,14 +95,21 @@ async fn edit(session: &Session<'_>, edit: impl Fn(&StoredSettings) -> StoredSet
     const ACTION: &str = "admin settings";
     let refused = |error| explain_refusal(session, ACTION, &error);
 
+    let edit = |settings: &StoredSettings| stored::unmasked(edit(settings), settings);
+
     // The cluster validates too, but its refusal would not count as wrong usage.
-    stored::check(&edit(&session.client.controls().await.map_err(refused)?.settings)).map_err(Failure::usage)?;
+    let current = session.client.controls().await.map_err(refused)?.settings;
+    let wanted = edit(&current);
+    stored::check(&wanted).map_err(Failure::usage)?;
+    stored::check_unmasked(&current.changes_to(&wanted)).map_err(Failure::usage)?;
     let (settings, changes) = session.client.edit_settings(edit).await.map_err(refused)?;
 
     if session.globals.json {
         let outcome = if changes.is_empty() { "unchanged" } else { "changed" };
         let changed: Vec<&String> = changes.keys().collect();
-        return stdout::json(&json!({ "outcome": outcome, "changed": changed, "settings": settings.0 }));
+        return stdout::json(
+            &json!({ "outcome": outcome, "changed": changed, "settings": stored::masked(&settings).0 }),
+        );
     }
     if changes.is_empty() {
         return stdout::text("the stored settings say that already\n");
@@ -107,7 +117,7 @@ async fn edit(session: &Session<'_>, edit: impl Fn(&StoredSettings) -> StoredSet
     let mut lines = String::new();
     for (key, value) in &changes {
         let _ = match value {
-            Some(value) => writeln!(lines, "{key} = {}", text::printable(value)),
+            Some(value) => writeln!(lines, "{key} = {}", text::printable(&mask_urls(value))),
             None => writeln!(lines, "{key} is no longer stored"),
         };
     }

@@ -1,10 +1,12 @@
 //! The HTTP client for other people's servers: identity providers, game servers, webhooks' receivers and object stores.
 
 mod causes;
+mod masking;
 mod proxy;
 mod signing;
 
 pub use causes::{TlsFault, root_cause, with_causes};
+pub use masking::{is_masked_url, mask_url, mask_urls};
 pub use proxy::{Proxies, with_proxy};
 pub use signing::{SignedMessage, WebhookSecret};
 

@@ -26,7 +26,7 @@ pub enum OpenError {
     NotADirectory(PathBuf),
     #[error("there are no credentials for S3")]
     NoCredentials,
-    #[error("AWS_ENDPOINT_URL is '{0}'")]
+    #[error("AWS_ENDPOINT_URL is '{}'", outbound::mask_url(.0))]
     Endpoint(String),
     #[error("{variable} has a blank or a special character")]
     Garbled { variable: String },

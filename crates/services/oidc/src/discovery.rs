@@ -85,8 +85,8 @@ impl Discoveries {
 pub fn warn_unusable(provider: &Provider, why: &str) {
     tracing::warn!(
         provider = provider.name,
-        issuer = provider.issuer,
-        error = why,
+        issuer = outbound::mask_url(&provider.issuer),
+        error = outbound::mask_urls(why),
         "the login provider cannot be used"
     );
 }

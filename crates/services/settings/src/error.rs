@@ -1,5 +1,6 @@
 //! Errors in the configuration files.
 
+use outbound::mask_urls;
 use placement::PolicyError;
 use placement::map::LayoutError;
 use std::path::PathBuf;
@@ -25,7 +26,7 @@ pub enum ConfigError {
         source: std::io::Error,
     },
     /// The file is not the expected TOML.
-    #[error("{}: {detail}", path.display())]
+    #[error("{}: {}", path.display(), mask_urls(detail))]
     Malformed {
         /// The file.
         path: PathBuf,
@@ -33,7 +34,7 @@ pub enum ConfigError {
         detail: String,
     },
     /// The file is well-formed, but its values are impossible.
-    #[error("{}: {what}", path.display())]
+    #[error("{}: {}", path.display(), mask_urls(what))]
     Invalid {
         /// The file.
         path: PathBuf,

@@ -4,10 +4,13 @@ use crate::file_keys::{flatten, is_within};
 use crate::live_toml::{ServingConfig, unknown_key};
 use crate::secret_files::SecretFiles;
 use crate::{ConfigError, ReloadableSettings};
-use placement::StoredSettings;
+use outbound::{is_masked_url, mask_url};
+use placement::{SettingChanges, StoredSettings};
 use std::fmt::Write as _;
 use std::path::Path;
 use toml::Value;
+
+pub use outbound::mask_urls;
 
 /// Every node stores the settings, and every gateway gets them.
 const MAX_BYTES: usize = 32 << 10;
@@ -106,16 +109,68 @@ pub fn typed_value(text: &str) -> Result<String, String> {
     let text = text.trim();
     match text.parse::<Value>() {
         Ok(value) => Ok(value.to_string()),
-        Err(error) if text.starts_with(['[', '{', '"', '\'']) => Err(error.to_string().trim_end().to_owned()),
+        Err(error) if text.starts_with(['[', '{', '"', '\'']) => Err(mask_urls(error.to_string().trim_end())),
         Err(_) => Ok(Value::from(text).to_string()),
     }
 }
 
 /// The settings of a file in the form of `live.toml`.
 pub fn parse_file(text: &str) -> Result<StoredSettings, String> {
-    let file = text.parse().map_err(|error: toml::de::Error| error.to_string().trim_end().to_owned())?;
+    let file = text.parse().map_err(|error: toml::de::Error| mask_urls(error.to_string().trim_end()))?;
     let stored = StoredSettings(flatten(file).into_iter().map(|(key, value)| (key, value.to_string())).collect());
     check(&stored).map(|()| stored)
+}
+
+/// The settings as people may see them: without the credentials in their URLs.
+pub fn masked(stored: &StoredSettings) -> StoredSettings {
+    StoredSettings(stored.0.iter().map(|(key, value)| (key.clone(), mask_urls(value))).collect())
+}
+
+/// `wanted`, with each masked URL replaced by the one that it stands for in the same key of `stored`.
+pub fn unmasked(mut wanted: StoredSettings, stored: &StoredSettings) -> StoredSettings {
+    for (key, text) in &mut wanted.0 {
+        let Some(stored_text) = stored.0.get(key) else { continue };
+        let (Ok(mut value), Ok(mut old)) = (text.parse::<Value>(), stored_text.parse::<Value>()) else { continue };
+        // An unedited value is restored whole, even if several of its URLs look alike when they are masked.
+        if mask_urls(stored_text).parse::<Value>().is_ok_and(|shown| shown == value) {
+            text.clone_from(stored_text);
+            continue;
+        }
+
+        let originals = strings(&mut old);
+        for url in strings(&mut value).into_iter().filter(|url| is_masked_url(url)) {
+            let mut matches = originals.iter().filter(|original| mask_url(original.trim()) == url.trim());
+            if let Some(original) = matches.next().filter(|first| matches.all(|other| other == *first)) {
+                url.clone_from(original);
+            }
+        }
+        *text = value.to_string();
+    }
+    wanted
+}
+
+/// A change that would store a mask in place of a credential.
+#[derive(Debug, thiserror::Error)]
+#[error("{key}: it is unclear which stored URL the one with *** stands for: write it with its credentials")]
+pub struct MaskedUrl {
+    key: String,
+}
+
+/// Refuses a masked URL that [`unmasked`] has left. Its host may be another, which must not get the stored credentials.
+pub fn check_unmasked(changes: &SettingChanges) -> Result<(), MaskedUrl> {
+    let has_mask =
+        |text: &str| text.parse().is_ok_and(|mut value| strings(&mut value).into_iter().any(|it| is_masked_url(it)));
+    let found = changes.iter().find(|(_, value)| value.as_deref().is_some_and(has_mask));
+    found.map_or(Ok(()), |(key, _)| Err(MaskedUrl { key: key.clone() }))
+}
+
+fn strings(value: &mut Value) -> Vec<&mut String> {
+    match value {
+        Value::String(text) => vec![text],
+        Value::Array(items) => items.iter_mut().flat_map(strings).collect(),
+        Value::Table(table) => table.iter_mut().flat_map(|(_, item)| strings(item)).collect(),
+        _ => Vec::new(),
+    }
 }
 
 #[cfg(test)]
@@ -160,6 +215,37 @@ mod tests {
         ] {
             let error = checked(key, value).unwrap_err();
             assert!(error.contains(cause), "{key}={value}: {error}");
+        }
+    }
+
+    fn with_key_urls(urls: &[&str]) -> StoredSettings {
+        let rows: Vec<String> = urls.iter().map(|url| format!("{{ jwks_uri = {} }}", Value::from(*url))).collect();
+        StoredSettings(
+            [("accounts.providers".to_owned(), typed_value(&format!("[{}]", rows.join(","))).unwrap())].into(),
+        )
+    }
+
+    #[test]
+    fn a_masked_url_keeps_the_stored_one_unless_it_is_edited_or_ambiguous() {
+        let quoted = "https://s:a'c\"orn@a.example/keys";
+        let stored = with_key_urls(&[quoted, "https://b.example?k=1", "https://b.example?k=2"]);
+        assert_eq!(unmasked(masked(&stored), &stored), stored);
+
+        let edited = |url| unmasked(with_key_urls(&["https://c.example", url]), &stored);
+        assert_eq!(edited("https://***@a.example/keys"), with_key_urls(&["https://c.example", quoted]));
+        for url in ["https://***@other.example/keys", "https://b.example?***"] {
+            assert!(check_unmasked(&stored.changes_to(&edited(url))).is_err(), "{url}");
+        }
+    }
+
+    #[test]
+    fn the_error_for_an_invalid_url_lacks_its_password() {
+        for error in [
+            checked("game_server.url", "'https://s:acorn@game.example").unwrap_err(),
+            checked("accounts.providers", &provider("a").replace("https://", "http://s:acorn@")).unwrap_err(),
+            parse_file("game_server.url = https://s:acorn@game.example").unwrap_err(),
+        ] {
+            assert!(error.contains("://***") && !error.contains("acorn"), "{error}");
         }
     }
 

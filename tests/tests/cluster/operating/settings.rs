@@ -4,7 +4,7 @@ use super::{await_status, operator_api};
 use crate::backups::restore_stopped;
 use cluster_tests::http::{self, Reply};
 use cluster_tests::{
-    Api, Cluster, LONG, N1, N2, N3, Signal, Size, StandaloneGateway, THREE, must, until, until_contains,
+    Api, Cluster, LONG, N1, N2, N3, Operator, Signal, Size, StandaloneGateway, THREE, must, until, until_contains,
 };
 use paxos::NodeId;
 use serde_json::{Value, json};
@@ -14,6 +14,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
+use wire::DirectoryAsk;
 
 const ONE_NODE: Size = Size { nodes: 1, shards: 1 };
 /// The time within which a stored setting must be in force in every reachable process.
@@ -257,4 +258,38 @@ fn a_check_accepts_and_refuses_files_and_starts_nothing() {
         must(fs::write(home.join("live.toml"), "[http]\ntls_certificate = 'lost.crt'\ntls_key = 'lost.key'\n"));
         let _ = cli.words(&check).expect(6).mentions(&["lost.crt"]);
     }
+}
+
+#[test]
+fn a_url_with_credentials_is_shown_masked_and_applying_the_mask_keeps_it() {
+    const URL: &str = "http://studio:hunter2@127.0.0.1:9/calls?key=hunter2";
+    const MASKED: &str = "http://***@127.0.0.1:9/calls?***";
+    let cluster = Cluster::start("masked-url", ONE_NODE);
+    let (cli, api) = (cluster.cli(), operator_api(&cluster));
+    let assert_masked = |text: &str| assert!(text.contains(MASKED) && !text.contains("hunter2"), "{text}");
+    let set = |url: &str| cli.words(&format!("admin settings set game_server.url={url} game_server.secret_file=game"));
+    assert_masked(&set(URL).expect(0).stdout);
+
+    let shown = cli.words("admin settings show").expect(0).stdout;
+    assert_masked(&shown);
+    must(fs::write(cluster.folder().join("shown.toml"), shown + "log = 'info'"));
+    assert_masked(&cli.json("admin settings apply shown.toml", 0).to_string());
+    let post = |url: &str| api.post("/v1/cluster/settings", &json!({ "set": { "game_server.url": url } }));
+    assert_masked(&post(MASKED).expect(200).to_string());
+
+    let elsewhere = MASKED.replace(":9/", ":10/");
+    let _ = set(&elsewhere).expect(2).mentions(&["with its credentials"]);
+    assert_eq!(post(&elsewhere).status, 400);
+    let operator = cluster.operator();
+    assert!(must(operator.run(operator.client().controls())).settings.0["game_server.url"].contains(URL));
+
+    let issued = cli.json("cluster token", 0);
+    assert_masked(&Api::holding(&cluster, N1, &issued).get("/v1/cluster/settings").body);
+    assert_masked(&until_contains("game_server.url", || Api::holding(&cluster, N1, &issued).get("/v1/audit").body));
+
+    let mut profile = cluster.profile();
+    profile.token = must(issued["token"].as_str().expect("a token").parse());
+    let observer = Operator::connect(profile);
+    assert_masked(&format!("{:?}", must(observer.run(observer.client().controls()))));
+    assert_masked(&format!("{:?}", must(observer.run(observer.client().directory(DirectoryAsk::Snapshot)))));
 }

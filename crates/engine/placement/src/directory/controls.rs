@@ -221,6 +221,11 @@ impl<R: Edition> Directory<R> {
         has_journal_split || *self.sixth() != Level6State::default() || !self.third.record.settings.is_empty()
     }
 
+    /// Adapts a copy of the directory to a reader who must not see all of the stored settings.
+    pub fn restrict_settings(&mut self, restrict: impl FnOnce(&StoredSettings) -> StoredSettings) {
+        self.third.record.settings = restrict(&self.third.record.settings);
+    }
+
     /// Adapts a copy of the directory to a reader below feature level 6.
     pub fn remove_controls(&mut self) {
         self.by_hand.1 = self.is_balancing_suspended();

@@ -118,6 +118,7 @@ impl Node {
         let now = clock::now().mono;
         for (conn, mut answers) in self.host.take_answers(now) {
             self.legacy_clients.tag_answers(conn, &mut answers);
+            self.mask_settings(conn, &mut answers);
             for answer in &answers {
                 self.telemetry.answered(now, conn, answer);
             }

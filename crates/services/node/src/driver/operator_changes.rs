@@ -15,6 +15,8 @@ use wire::{
     Answer, AnswerBody, Change, DirectoryAnswer, DirectoryAsk, RecoveryAsk, Request, RequestBody, UpgradeOrder,
 };
 
+pub(super) const SETTINGS_VERB: &str = "settings";
+
 /// The changes without an answer. The host's limit on operators' requests bounds them, and it answers every one, even if the operator has
 /// disconnected.
 #[derive(Debug, Default)]
@@ -129,10 +131,10 @@ fn describe_control(ask: &ControlAsk) -> Option<(&'static str, String)> {
     Some(match ask {
         ControlAsk::Settings { changes, .. } => {
             let describe = |(key, value): (&String, &Option<String>)| match value {
-                Some(value) => format!("set {key} = {value}"),
+                Some(value) => format!("set {key} = {}", settings::stored::mask_urls(value)),
                 None => format!("unset {key}"),
             };
-            ("settings", changes.iter().map(describe).collect::<Vec<_>>().join("; "))
+            (SETTINGS_VERB, changes.iter().map(describe).collect::<Vec<_>>().join("; "))
         }
         ControlAsk::Pin(shards, is_pinned) => {
             let shards: Vec<String> = shards.iter().map(|shard| format!("shard {shard}")).collect();

@@ -133,7 +133,7 @@ pub async fn show_settings(
     if let Some(Extension(Anonymous(problem))) = anonymous {
         return Err(problem);
     }
-    Ok(settings_response(cluster.client()?.controls().await?.settings))
+    Ok(settings_response(&cluster.client()?.controls().await?.settings))
 }
 
 /// Change the stored settings. They are in force everywhere within five seconds.
@@ -154,12 +154,13 @@ pub async fn edit_settings(
 ) -> Result<Response, Problem> {
     let changes = edit.changes().map_err(Problem::bad_request)?;
     let operator = operators.client(&headers).await?;
-    let edited = operator.edit_settings(|settings| settings.with(&changes)).await;
+    let edited = operator.edit_settings(|settings| stored::unmasked(settings.with(&changes), settings)).await;
     operator.close().await;
-    Ok(settings_response(edited?.0))
+    Ok(settings_response(&edited?.0))
 }
 
-fn settings_response(StoredSettings(settings): StoredSettings) -> Response {
+fn settings_response(settings: &StoredSettings) -> Response {
+    let StoredSettings(settings) = stored::masked(settings);
     no_store(StatusCode::OK, &api_json::StoredSettings { settings, keys: stored::keys().collect() })
 }
 
