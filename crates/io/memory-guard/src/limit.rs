@@ -4,7 +4,11 @@
 
 use crate::control_group::{self, ControlGroup, ReadFile};
 use std::num::NonZeroU16;
-use std::sync::LazyLock;
+use std::sync::{LazyLock, Mutex, PoisonError};
+
+/// The undivided limit as it was last read. An operator may change it while the process runs.
+static LATEST: LazyLock<Mutex<MemoryLimit>> =
+    LazyLock::new(|| Mutex::new(MemoryLimit::read(&control_group::read_file)));
 
 /// The memory that a process may use, if that is less than the machine has.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -18,7 +22,7 @@ impl MemoryLimit {
     /// The variable that says how many processes divide the limit, or else the machine.
     pub const SHARES_VARIABLE: &str = "ICEFARM_MEMORY_SHARES";
 
-    /// This process's part of the limit that it had when it first asked.
+    /// This process's part of the limit. It follows changes once a [`MemoryGuard`](crate::MemoryGuard) measures the process.
     pub fn of_process() -> Self {
         Self::undivided().divided(Self::shares())
     }
@@ -42,8 +46,16 @@ impl MemoryLimit {
     }
 
     fn undivided() -> Self {
-        static LIMIT: LazyLock<MemoryLimit> = LazyLock::new(|| MemoryLimit::read(&control_group::read_file));
-        *LIMIT
+        *LATEST.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Takes the process's limit from `groups`, which have just been read.
+    pub(crate) fn refresh(groups: &[ControlGroup]) {
+        let limit = Self::of_groups(groups, &control_group::read_file);
+        // If nothing is known, the reads have failed, for example for lack of file descriptors.
+        if limit != Self::default() {
+            *LATEST.lock().unwrap_or_else(PoisonError::into_inner) = limit;
+        }
     }
 
     /// One of equal parts. A part of the machine moves the marks, but is no limit, so sizes keep their defaults.
@@ -94,7 +106,11 @@ impl MemoryLimit {
     }
 
     fn read(read: ReadFile<'_>) -> Self {
-        let lowest = ControlGroup::limited(read).iter().map(|group| group.limit).min();
+        Self::of_groups(&ControlGroup::limited(read), read)
+    }
+
+    fn of_groups(groups: &[ControlGroup], read: ReadFile<'_>) -> Self {
+        let lowest = groups.iter().map(|group| group.limit).min();
         Self { bytes: lowest, machine: control_group::machine_bytes(read) }
     }
 }

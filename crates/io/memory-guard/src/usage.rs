@@ -1,5 +1,6 @@
 //! How much of a memory limit is in use, and the thread that measures the process's control groups.
 
+use crate::MemoryLimit;
 use crate::control_group::{ControlGroup, read_file};
 use std::sync::LazyLock;
 use std::time::Duration;
@@ -34,10 +35,11 @@ impl Usage {
 fn start_sampling() -> watch::Receiver<Option<Usage>> {
     let (samples, latest) = watch::channel(None);
     let sample = move || {
-        let groups = ControlGroup::limited(&read_file);
         let measure = |group: &ControlGroup| Usage { used: group.unreclaimable(&read_file), limit: group.limit };
-        while let Some(fullest) = groups.iter().map(measure).max_by_key(|usage| usage.percent()) {
-            samples.send_replace(Some(fullest));
+        loop {
+            let groups = ControlGroup::limited(&read_file);
+            MemoryLimit::refresh(&groups);
+            samples.send_replace(groups.iter().map(measure).max_by_key(|usage| usage.percent()));
             std::thread::sleep(SAMPLE_INTERVAL);
         }
     };

@@ -147,10 +147,10 @@ impl Process<'_> {
 
 /// Sends the heartbeats, with a warning while memory is short. The service must follow every log, so it cannot refuse work instead.
 async fn report(client: &Client, heartbeat: &Heartbeat) -> Infallible {
-    let limit = MemoryLimit::of_process().effective_bytes();
     let mut guard = MemoryGuard::default();
     let mut heartbeats = pin!(heartbeat.run(client, Service::History, ""));
     loop {
+        let limit = MemoryLimit::of_process().effective_bytes();
         heartbeat.set_fault(ProcessFault::MemoryHigh, guard.warning(limit).as_deref());
         tokio::select! {
             never = &mut heartbeats => match never {},

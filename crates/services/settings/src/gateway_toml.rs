@@ -92,7 +92,7 @@ impl GatewayConfig {
             listen_http: file.address.listen(),
             http: file.address,
             region: file.region,
-            public: ServingConfig::load(file.http, path, Share::WHOLE.memory())?,
+            public: ServingConfig::load(file.http, path, Share::WHOLE)?,
             threads: Share::WHOLE.threads("gateway", file.threads.gateway, 0).map_err(invalid)?,
             keys: resolve(directory, &file.keys),
             tokens,

@@ -11,7 +11,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 use wire::processes::ProcessFault;
 
-/// How often the secrets that stored settings name are read again. One may arrive late, or be rotated.
+/// How often the secrets that stored settings name are read again, and the memory limit. A secret may arrive late, or be rotated.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// A reload applies these keys, besides those that can be stored.
 const RELOADED: [&str; 3] = ["http.trusted_proxies", "http.tls_certificate", "http.tls_key"];
@@ -83,8 +83,11 @@ async fn follow(
         let has_secrets = changes.borrow().stored.as_ref().is_some_and(names_secrets);
         let is_retry = tokio::select! {
             changed = changes.changed() => if changed.is_ok() { false } else { return },
-            () = tokio::time::sleep(RETRY_INTERVAL), if has_secrets => true,
+            () = tokio::time::sleep(RETRY_INTERVAL) => true,
         };
+        if is_retry && !has_secrets && changes.borrow().files.current_memory_limit() == current.borrow().memory_limit {
+            continue;
+        }
 
         // This thread also runs a node's turns, which must not wait for the file of a secret.
         let sources = changes.borrow_and_update().clone();
@@ -108,6 +111,7 @@ impl Sources {
     /// A stored setting that cannot be used keeps its `last` value. The others still apply, so a missing secret keeps no door open.
     fn resolve(&self, last: &ReloadableSettings) -> (ReloadableSettings, Faults) {
         let mut settings = ReloadableSettings { awaits_stored: self.stored.is_none(), ..self.files.live.clone() };
+        settings.memory_limit = self.files.current_memory_limit();
         let secrets = SecretFiles::Within(&self.files.secrets);
         let mut overridden = Vec::new();
         let mut unusable = Vec::new();
@@ -187,8 +191,8 @@ mod tests {
         fn files(&self, main: &str, live: &str) -> Arc<ServingConfig> {
             fs::write(self.0.join("node.toml"), main).unwrap();
             fs::write(self.0.join("live.toml"), live).unwrap();
-            let memory = crate::share::Share::WHOLE.memory();
-            Arc::new(ServingConfig::load(Http::default(), &self.0.join("node.toml"), memory).unwrap())
+            let share = crate::share::Share::WHOLE;
+            Arc::new(ServingConfig::load(Http::default(), &self.0.join("node.toml"), share).unwrap())
         }
 
         fn sources(&self, main: &str, live: &str, stored: &str) -> Sources {

@@ -92,6 +92,9 @@ pub struct ServingConfig {
     pub live: crate::ReloadableSettings,
     /// The limit from which the default sizes follow.
     pub memory: MemoryLimit,
+    /// What lowers the limit of the container: the process's share, and `memory_limit_mib`.
+    share: Share,
+    memory_limit_mib: Option<u64>,
     /// The keys that the files set.
     pub(crate) keys: FileKeys,
     /// The folder of the secrets that stored settings name.
@@ -136,22 +139,27 @@ pub(crate) fn unknown_key(key: &str) -> Option<String> {
 
 impl ServingConfig {
     /// Reads the settings from the table `http` of `file`, and from `live.toml` beside it.
-    pub fn load(http: Http, file: &Path, memory: MemoryLimit) -> Result<Self, ConfigError> {
+    pub(crate) fn load(http: Http, file: &Path, share: Share) -> Result<Self, ConfigError> {
         let directory = file.parent().unwrap_or(Path::new("."));
         let path = directory.join("live.toml");
         let text = match read_text(&path) {
             Err(error) if error.kind() == ErrorKind::NotFound => String::new(),
             read => read.map_err(|source| ConfigError::Read { path: path.clone(), source })?,
         };
-        let config = Self::parse(&text, path, http, file, memory, SecretFiles::Any(directory))?;
+        let config = Self::parse(&text, path, http, file, share, SecretFiles::Any(directory))?;
 
         let main = read_text(file).map_err(|source| ConfigError::Read { path: file.to_owned(), source })?;
         Ok(Self { keys: FileKeys::new(&main, &text), secrets: SecretFiles::folder(directory), ..config })
     }
 
+    /// The memory that the process may use now, in bytes. Its container may have been resized since the files were read.
+    pub(crate) fn current_memory_limit(&self) -> usize {
+        self.share.memory().at_most(self.memory_limit_mib).effective_bytes()
+    }
+
     /// The settings of a `live.toml` with this `text` alone. Errors name its `origin`.
     pub(crate) fn of_text(text: &str, origin: &Path, secrets: SecretFiles<'_>) -> Result<Self, ConfigError> {
-        Self::parse(text, origin.to_owned(), Http::default(), origin, Share::WHOLE.memory(), secrets)
+        Self::parse(text, origin.to_owned(), Http::default(), origin, Share::WHOLE, secrets)
     }
 
     /// Merges the `text` of the `live.toml` at `path` with the table `http` of `file`.
@@ -160,7 +168,7 @@ impl ServingConfig {
         path: PathBuf,
         http: Http,
         file: &Path,
-        memory: MemoryLimit,
+        share: Share,
         secrets: SecretFiles<'_>,
     ) -> Result<Self, ConfigError> {
         let directory = file.parent().unwrap_or(Path::new("."));
@@ -230,9 +238,12 @@ impl ServingConfig {
         let certificate = http.tls_certificate.zip(http.tls_key);
         let certificate =
             certificate.map(|(chain, key)| CertificateFiles { chain: directory.join(chain), key: directory.join(key) });
-        let memory = memory.at_most(memory_limit_mib.map(|mib| mib.get().into()));
+        let memory_limit_mib = memory_limit_mib.map(|mib| mib.get().into());
+        let memory = share.memory().at_most(memory_limit_mib);
         Ok(Self {
             memory,
+            share,
+            memory_limit_mib,
             live: crate::ReloadableSettings {
                 awaits_stored: true,
                 log,

@@ -145,7 +145,7 @@ impl NodeConfig {
         } = file.storage;
         file.storage.check_bounds().map_err(|what| invalid(format!("storage: {what}")))?;
         let share = Share::of_one_in(file.nodes_per_machine);
-        let public = ServingConfig::load(file.http, path, share.memory())?;
+        let public = ServingConfig::load(file.http, path, share)?;
         let memory_mib = memory_mib.unwrap_or_else(|| public.memory.chunk_cache(DEFAULT_MEMORY_BYTES) >> 20);
         let at_least_one = [checkpoint_kib, memory_mib].iter().all(|value| *value > 0) && snapshot_mib_per_s > 0;
         if !(1..=1_024).contains(&segment_mib) || !at_least_one {

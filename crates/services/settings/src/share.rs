@@ -5,7 +5,7 @@ use memory_guard::MemoryLimit;
 use std::num::{NonZeroU16, NonZeroUsize};
 
 /// One of this many equal parts.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Share(NonZeroU16);
 
 impl Share {

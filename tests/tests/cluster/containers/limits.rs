@@ -55,3 +55,17 @@ fn a_process_warns_when_the_group_above_it_is_full_of_sockets_and_tmpfs() {
     must(fs::write(pods.engine().folder().join("system/sys/fs/cgroup/pod/memory.stat"), stat));
     until_contains("memory is short pressure=Full used_mib=450 limit_mib=512", || pods.log("n1"));
 }
+
+#[test]
+#[ignore = "needs root"]
+fn raising_the_limit_of_a_running_node_ends_its_memory_pressure() {
+    let mut pods = Pods::prepare("resized", 1);
+    sizes(&mut pods, "n1", "");
+    let system = pods.engine().folder().join("system");
+
+    // The process has 450 MiB resident, in pages of 4 KiB.
+    must(fs::write(system.join("proc/self/statm"), "0 115200 0 "));
+    until_contains("memory is short pressure=Full", || pods.log("n1"));
+    must(fs::write(system.join("sys/fs/cgroup/pod/memory.max"), (16_u64 << 30).to_string()));
+    until_contains("memory has been freed pressure=Normal", || pods.log("n1"));
+}
