@@ -17,17 +17,22 @@ const RESERVED: [&str; 3] = ["you", "nobody", "somebody"];
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidName {
     /// The name breaks a rule.
-    #[error("no new player can be called {0:?}: {1}")]
+    #[error("no new player can be called {}: {}", quoted(.0), .1)]
     Refused(String, &'static str),
     /// A proxy may turn `sid%2F` in a path into `sid`. Earlier releases have allowed such names.
-    #[error("no new player can be called {:?}: a slash or a backslash would be lost from addresses", .0.as_str())]
+    #[error("no new player can be called {}: a slash or a backslash would be lost from addresses", quoted(.0.as_str()))]
     Slash(PlayerName),
     /// The name is too long for a tag.
-    #[error("no new player can be called {:?}: it gets a tag like .4821, so it may have at most {MAX_BASE} bytes", .0.as_str())]
+    #[error("no new player can be called {}: it gets a tag like .4821, so it may have at most {MAX_BASE} bytes", quoted(.0.as_str()))]
     NoRoomForTag(PlayerName),
     /// The name is too long.
     #[error(transparent)]
     Name(#[from] NameError),
+}
+
+/// Like `{:?}`, which would also escape every nonspacing mark, and so garble the words of many scripts.
+fn quoted(name: &str) -> String {
+    format!("\"{}\"", name.escape_debug()).replace("\\'", "'")
 }
 
 /// Checks and normalizes the name that a new player asks for.
@@ -103,6 +108,17 @@ fn satisfies_bidi_rule(word: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn names_with_marks_stay_as_typed_also_in_a_refusal() {
+        for text in ["ကျော်", "မြို့", "བསྒྲུབས", "ที่นี่", "ខ្ញុំ", "स्त्रियाँ", "שָׁלוֹם", "Nguyễn", "علی\u{200c}رضا"]
+        {
+            assert_eq!(validate(text).map(|name| name.to_string()), Ok(text.to_owned()));
+        }
+        for text in ["ကျော်/", "d'ที่นี่ ☃"] {
+            assert!(validate(text).is_err_and(|error| error.to_string().contains(text)), "{text}");
+        }
+    }
 
     #[test]
     fn names_are_normalized_or_refused() {
