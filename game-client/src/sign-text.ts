@@ -4,8 +4,17 @@ import type { messages } from "@icefarm/sdk";
 
 export const SIGN = "sign";
 
-/** Scripts need up to three marks on a letter; more only pile up. */
-const EXCESS_MARKS = /(\p{M}{3})\p{M}+/gu;
+/** More than the four nonspacing marks in a row that UTS #39, section 5.4, allows. A joiner does not end such a pile. */
+const PILE = /(?:[\p{Mn}\p{Me}]\p{Cf}*){5,}/gu;
+/** Real words of these scripts have up to eight: Tibetan stacks, Burmese medials, and Hebrew with cantillation. */
+const STACKING_SCRIPT = /^[\p{sc=Tibetan}\p{sc=Myanmar}\p{sc=Hebrew}]/u;
+/** One no-break or ideographic space is spelling, as in Mongolian, French and Japanese. */
+const SPELLED_SPACE = /^[\u00a0\u202f\u3000]$/u;
+
+function cutPile(pile: string): string {
+  const marks = pile.split(/(?=\p{M})/u);
+  return marks.slice(0, STACKING_SCRIPT.test(pile) ? 8 : 4).join("");
+}
 
 /** The most bytes that a sign's JSON may have; `undefined` in a world without signs. */
 export function signLimit(rules: messages.Rules | undefined): number | undefined {
@@ -21,8 +30,8 @@ export function signText(value: unknown): string | undefined {
   // Half of a surrogate pair is no valid JSON string for the server.
   const text = value
     .replace(/[\p{Cs}\p{Bidi_Control}]/gu, "")
-    .replace(/[\s\p{Cc}]+/gu, " ")
-    .replace(EXCESS_MARKS, "$1")
+    .replace(/[\s\p{Cc}]+/gu, (spaces) => (SPELLED_SPACE.test(spaces) ? spaces : " "))
+    .replace(PILE, cutPile)
     .trim();
   return /[^\s\p{M}\p{DI}]/u.test(text) ? text : undefined;
 }

@@ -15,7 +15,7 @@ describe("a sign's text", () => {
 
   it("loses line breaks, direction overrides and piles of marks, and keeps everything else", () => {
     expect(signText(" <b>a</b>\n\n\u202eb\0c ")).toBe("<b>a</b> b c");
-    expect(signText(`Z${"\u0301".repeat(70)}`)).toBe("Z\u0301\u0301\u0301");
+    expect(signText(`Z${"\u0301".repeat(70)}`)).toBe(`Z${"\u0301".repeat(4)}`);
     expect(signText("Vie\u0323\u0302t 👩‍🌾")).toBe("Vie\u0323\u0302t 👩‍🌾");
   });
 
