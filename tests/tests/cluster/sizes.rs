@@ -470,8 +470,9 @@ fn an_archiver_of_an_earlier_release_is_told_which_version_to_run() {
         let mut raw = connect(&profile, FeatureLevel::FIFTH).await;
         answers(&mut raw, &[Request { id: 1, body: RequestBody::Backup(Box::new(BackupAsk::Survey)) }]).await
     });
+    let remedy = format!("run version {}", FeatureLevel::NEWEST.first_version());
     assert!(
-        matches!(&answers[0].body, AnswerBody::Refused(Refusal::NotAllowed { reason }) if reason.contains("run version 0.6.0"))
+        matches!(&answers[0].body, AnswerBody::Refused(Refusal::NotAllowed { reason }) if reason.contains(&remedy))
     );
 }
 
