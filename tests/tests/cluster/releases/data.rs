@@ -53,6 +53,11 @@ fn the_data_feed_and_backup_of_release_5_open_whole_with_shared_documents() {
     assert_data_feed_and_backup(5);
 }
 
+#[test]
+fn the_data_feed_and_backup_of_release_6_open_whole_with_channels_and_stored_settings() {
+    assert_data_feed_and_backup(6);
+}
+
 /// Level 5 binds keys in another bucket. This is no test of its own, because the archive fixes the ports.
 fn assert_a_key_stays_bound_across_the_upgrade() {
     let (cluster, _) = open(4);
@@ -87,6 +92,12 @@ fn the_database_of_release_5_keeps_its_feed_and_views_and_goes_on_without_a_gap(
     assert_database(5);
 }
 
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn the_database_of_release_6_keeps_its_feed_and_views_and_goes_on_without_a_gap() {
+    assert_database(6);
+}
+
 fn assert_database(level: u32) {
     let mut cluster = Cluster::prepare("release-database", Size { nodes: 1, shards: 4 });
     unpack(&kept(level, "postgres/data.tar.xz"), cluster.folder());
@@ -116,6 +127,9 @@ fn assert_data_feed_and_backup(level: u32) {
         if level >= 4 {
             assert_documents_and_estate(cluster, &facts);
         }
+        if level >= 6 {
+            assert_channels_and_settings(&cli, &facts);
+        }
         assert_account(&cluster.http(NodeId(1)), &facts["account"]);
     };
     assert_feed(&cli, &facts, "--data data/history");
@@ -125,6 +139,15 @@ fn assert_data_feed_and_backup(level: u32) {
     assert_fields_and_players(&cli, &facts);
     assert_state(&cluster);
     cluster.end();
+}
+
+fn assert_channels_and_settings(cli: &Cli, facts: &Value) {
+    let channels: Vec<(String, String, Value)> = must(serde_json::from_value(facts["channels"].clone()));
+    for (holder, name, lines) in channels {
+        assert_includes(&holder, &cli.json(&format!("channel read {holder} {name}"), 0)["lines"], &lines);
+    }
+    let shown = cli.words("admin settings show").expect(0).stdout;
+    assert!(shown.contains(facts["settings"].as_str().expect("a setting")), "{shown}");
 }
 
 fn assert_documents_and_estate(cluster: &Cluster, facts: &Value) {

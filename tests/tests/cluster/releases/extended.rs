@@ -290,7 +290,8 @@ fn described_anew(level: u32) -> Vec<&'static str> {
         1 => ANEW_SINCE_1.to_vec(),
         2 => [&ANEW_SINCE_2[..], &DUPLICATE_IDS].concat(),
         3 => [&ANEW_SINCE_3[..], &DUPLICATE_IDS, &[ANY_RANKING]].concat(),
-        _ => vec![ANY_RANKING, DAILY_PERIODS],
+        4 | 5 => vec![ANY_RANKING, DAILY_PERIODS],
+        _ => Vec::new(),
     };
     places.sort_unstable();
     places

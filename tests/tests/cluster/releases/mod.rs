@@ -3,7 +3,7 @@
 //! | module | what it tests |
 //! |---|---|
 //! | `data` | a release's data directory, feed, backup and database open whole |
-//! | `zoned` | so does its cluster with regions: homes, copies, machines and local wallets |
+//! | `zoned` | so does its cluster with regions: homes, copies, machines, local wallets, settings, pins and lines |
 //! | `programs` | programs written for a release's SDKs run unchanged |
 //! | `released` | the wrappers of the released Rust interface |
 //! | `surface` | a release's flags, routes, JSON keys and metrics still exist |
@@ -23,7 +23,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// The releases, by the feature level that each introduced.
-const RELEASES: [u32; 5] = [1, 2, 3, 4, 5];
+const RELEASES: [u32; 6] = [1, 2, 3, 4, 5, 6];
 
 /// A file that was kept from a release.
 fn kept(level: u32, name: &str) -> PathBuf {

@@ -60,6 +60,21 @@ fn the_cluster_of_release_5_keeps_its_machines_tagged_players_local_wallets_and_
     assert_eq!(Api::of(&cluster, NodeId(1)).post("/v1/players", &recovery_of(revoked)).status, 403);
 }
 
+#[test]
+fn the_cluster_of_release_6_keeps_its_settings_pins_and_lines_and_masks_the_url_in_its_audit_log() {
+    let (cluster, _) = open(6, Size { nodes: 6, shards: 8 });
+    let cli = cluster.cli();
+
+    assert_eq!(Api::of(&cluster, NodeId(1)).post("/v1/players", &json!({ "name": "stranger" })).status, 403);
+    assert_eq!(cli.json("channel post sid mail 7 --as scrat", 0)["number"], 6);
+
+    // The release has written the URL's password and key into the entry.
+    for words in ["admin settings show", "admin audit"] {
+        let shown = cli.words(words).expect(0).stdout;
+        assert!(shown.contains("http://***@127.0.0.1:9/calls?***") && !shown.contains("tundra-root"), "{shown}");
+    }
+}
+
 /// Starts the cluster, and waits until its commands give the `answers` in its facts. Returns all of its facts.
 fn open(level: u32, size: Size) -> (Cluster, Value) {
     let mut cluster = Cluster::prepare("release-zones", size);
