@@ -10,7 +10,7 @@ namespace IceFarm.Tests
     {
         private const BindingFlags Declared = BindingFlags.Public | BindingFlags.Instance | BindingFlags.Static | BindingFlags.DeclaredOnly;
 
-        private static readonly int[] Releases = { 4, 5 };
+        private static readonly int[] Releases = { 4, 5, 6 };
 
         public static void EveryTypeAndMemberOfEachReleaseStillExists()
         {
@@ -34,6 +34,13 @@ namespace IceFarm.Tests
             using var cluster = new Cluster(server);
             var client = cluster.Client(1);
             Assert.Equal("elks, flint, flint, not-allowed", client.Await(Release5.Guild.PlayAsync(client)));
+        }
+
+        public static void TheProgramOfRelease6RunsUnchanged()
+        {
+            using var cluster = new Cluster();
+            var client = cluster.Client(1);
+            Assert.Equal("1, manny, hello, 1, not-allowed", client.Await(Release6.Mailbox.PlayAsync(client)));
         }
 
         private static IEnumerable<string> SurfaceOf(Type type)
