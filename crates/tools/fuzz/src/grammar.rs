@@ -15,6 +15,17 @@ const MAX_DEPTH: usize = 12;
 const DEEP_NESTING: usize = 30_000;
 /// Most are valid as the name of a player and of a region.
 const STRINGS: [&str; 10] = ["a", "b", "sid", "sid", "scrat", "scrat", "manny", "europe", "", "Zoë\u{301}\0 🦣"];
+/// The values of documents and lines.
+pub const JSON_VALUES: [&str; 8] = [
+    "null",
+    "1",
+    r#""hello""#,
+    r#"{"a":1}"#,
+    r#"{"a":9007199254740991,"b":2.0,"a":5}"#,
+    r#"{"text":"Zoë \"\ud83e\udda3\"\n"}"#,
+    "[true,-0.10e+2,[]]",
+    "{}",
+];
 const IN_MEMORY: &str = "a Vec takes every write";
 
 static TYPES: LazyLock<BTreeMap<String, Definition>> = LazyLock::new(|| {
@@ -29,7 +40,7 @@ static TYPES: LazyLock<BTreeMap<String, Definition>> = LazyLock::new(|| {
 
 /// A random value of a type in the notation of the lists, such as `[Request]`. It may violate constraints that the lists do not state.
 pub fn value(random: &mut Random, shape: &str) -> Vec<u8> {
-    let mut writer = Writer { random, bytes: Vec::new() };
+    let mut writer = Writer { random, bytes: Vec::new(), is_json: false };
     writer.shape(&Parser(shape).shape(), 0);
     writer.bytes
 }
@@ -148,6 +159,8 @@ impl Parser<'_> {
 struct Writer<'a> {
     random: &'a mut Random,
     bytes: Vec<u8>,
+    /// Whether the current field holds JSON, which the lists call a string.
+    is_json: bool,
 }
 
 impl Writer<'_> {
@@ -172,7 +185,7 @@ impl Writer<'_> {
     }
 
     fn named(&mut self, name: &str, depth: usize) {
-        let Self { random, bytes } = self;
+        let Self { random, bytes, is_json } = self;
         match name {
             "bool" => encode::write_bool(bytes, random.one_in(2)).expect(IN_MEMORY),
             "u8" | "u16" | "u32" | "u64" => {
@@ -182,6 +195,7 @@ impl Writer<'_> {
             "u128" => encode::write_bin(bytes, &u128::from(random.number(64)).to_be_bytes()).expect(IN_MEMORY),
             "bytes" => encode::write_bin(bytes, &random.bytes(8)).expect(IN_MEMORY),
             "char" => encode::write_str(bytes, random.pick::<&str>(&["x", "🦣"])).expect(IN_MEMORY),
+            "str" if *is_json => encode::write_str(bytes, random.pick::<&str>(&JSON_VALUES)).expect(IN_MEMORY),
             "str" => encode::write_str(bytes, random.pick::<&str>(&STRINGS)).expect(IN_MEMORY),
             _ => {
                 let variants = TYPES.get(name).unwrap_or_else(|| panic!("no generator for the type {name}"));
@@ -215,6 +229,7 @@ impl Writer<'_> {
                 let levels = self.bytes[start..].repeat(*self.random.pick(&[30, 1_000, DEEP_NESTING]));
                 self.bytes.extend(levels);
             }
+            self.is_json = field == "value";
             self.shape(shape, depth);
         }
     }

@@ -69,8 +69,8 @@ Ice Age Farmland: set up, run, test.
                                     play clusters under faults, with assertions; the last line is `digest ...`
   cargo xtask drill [--seeds N] [--minutes N] [--from S] [--upgrade]
                                     run random sequences of the runbook's procedures on real processes, while players play
-  cargo xtask fuzz [TARGET] [--minutes N] [--seed N]
-                                    fuzz the parsers of frames, tokens, the log and the archive; `fuzz --help` lists the targets
+  cargo xtask fuzz [TARGET] [--guided] [--minutes N] [--seed N]
+                                    fuzz what clients send, the log and the archive; --guided follows coverage; `fuzz --help` lists the targets
   cargo xtask bench WHAT [--json] [ARGS]
                                     measured on this machine: claims, scale, reads, trades, calls, gateway, crowd, viewers, fanout, failover,
                                     slow-disk, rebuild, backup, events, rounds, growth, regions, sites, restart, workers, soak, idle, paths,

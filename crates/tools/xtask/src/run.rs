@@ -5,7 +5,7 @@ use crate::{
     Failure, page, postgres, redis, releases, setup,
     workspace::{Workspace, succeed},
 };
-use std::{ops::Range, os::unix::process::CommandExt, path::PathBuf, process::Command};
+use std::{fs, ops::Range, os::unix::process::CommandExt, path::PathBuf, process::Command};
 
 /// The arguments for `up` if the user gives none: with some bots in it, the world is lively from the start.
 const DEFAULT_UP_ARGUMENTS: [&str; 2] = ["--bots", "20"];
@@ -103,9 +103,27 @@ pub fn test_drill(workspace: &Workspace, extended: bool) -> Result<(), Failure> 
 /// `fuzz ARGS`: the tests' build, in which an arithmetic overflow panics.
 pub fn fuzz(arguments: &[String]) -> Result<(), Failure> {
     let workspace = Workspace::find()?;
-    succeed(&mut workspace.build_for_tests(&["--bin=fuzz"]))?;
-    let source = Command::new(workspace.tested_program("fuzz")).args(arguments).exec();
-    Err(Failure::Start { program: "fuzz".to_owned(), source })
+    let program = if arguments.iter().any(|argument| argument == "--guided") {
+        build_guided_fuzzer(&workspace)?
+    } else {
+        succeed(&mut workspace.build_for_tests(&["--bin=fuzz"]))?;
+        workspace.tested_program("fuzz")
+    };
+    Err(Failure::Start { program: "fuzz".to_owned(), source: Command::new(program).args(arguments).exec() })
+}
+
+/// Returns the fuzzer with libFuzzer. Only our own crates are instrumented, so most dependencies are shared with the tests.
+fn build_guided_fuzzer(workspace: &Workspace) -> Result<PathBuf, Failure> {
+    setup::fuzz_programs()?;
+    let mut build = workspace.build_for_tests(&["--bin=fuzz", "--features=fuzz/guided"]);
+    succeed(build.env("RUSTC_WORKSPACE_WRAPPER", workspace.root.join("crates/tools/fuzz/instrument.sh")))?;
+
+    // The fuzzer starts itself for each target, and by then an ordinary build may have replaced cargo's file.
+    let path = workspace.tested_program("fuzz-guided");
+    match fs::copy(workspace.tested_program("fuzz"), &path) {
+        Ok(_) => Ok(path),
+        Err(source) => Err(Failure::Write { path, source }),
+    }
 }
 
 /// `bench WHAT [--json] ...`, and also `soak`.

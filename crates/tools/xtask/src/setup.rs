@@ -140,6 +140,9 @@ const FOR_FANOUT: [Needed; 3] = [
 const FOR_PROFILING: [Needed; 1] =
     [Needed { program: "perf", why: "stacks and system calls are seen with it", packages: &["linux-perf"] }];
 
+/// The compiler that `fuzz --guided` needs.
+const FOR_FUZZING: [Needed; 1] = [Needed { program: "c++", why: "it compiles libFuzzer", packages: &["g++"] }];
+
 /// Parts of the Rust toolchain that only the checks need.
 const COMPONENTS: [(&str, &str); 2] = [("cargo-fmt", "rustfmt"), ("cargo-clippy", "clippy")];
 
@@ -174,6 +177,12 @@ pub fn mono() -> Result<(), Failure> {
 /// Installs the pooler that the extended tests of the database need.
 pub fn pooler_programs() -> Result<(), Failure> {
     install(&FOR_POOLING)
+}
+
+/// Installs the programs that build the coverage-guided fuzzer.
+pub fn fuzz_programs() -> Result<(), Failure> {
+    install(&NEEDED)?;
+    install(&FOR_FUZZING)
 }
 
 /// Installs the programs that the drill needs.

@@ -112,7 +112,7 @@ static STEPS: [Step; 24] = [
         work: |run| lint::doc(&run.workspace) },
     Step { name: "paths", about: "instruction counts of the hot paths", phase: Background, scope: Ci, targets: &["--bin=icefarm-load"],
         work: paths },
-    Step { name: "fuzz", about: "the parsers, with a fixed set of mutated inputs", phase: Background, scope: Ci, targets: &["--bin=fuzz"],
+    Step { name: "fuzz", about: "the parsers, with earlier findings and a fixed set of mutated inputs", phase: Background, scope: Ci, targets: &["--bin=fuzz"],
         work: |run| succeed(&mut Command::new(run.workspace.tested_program("fuzz"))) },
     Step { name: "sim", about: "simulated clusters under faults", phase: Background, scope: Ci, targets: &["--bin=sim"],
         work: |run| run::seeds(&run.workspace, if run.options.all { ALL_SEEDS } else { SEEDS }) },

@@ -93,19 +93,26 @@ pub fn pages(random: &mut Random) -> Vec<u8> {
     join(parts)
 }
 
+/// What a store reads of these pages at a start.
+pub fn stored(slot: Slot, head: Bytes, pages: impl IntoIterator<Item = (Bytes, Bytes)>) -> StoredCheckpoint {
+    let mut stored = StoredCheckpoint { slot, head, ..StoredCheckpoint::default() };
+    for (key, page) in pages {
+        match land::LazyPage::needed(&key, &page) {
+            Some(prefix) => stored.chunks.push((key, page.slice(..prefix))),
+            None => stored.pages.push((key, page)),
+        }
+    }
+    stored
+}
+
 /// A restored state loads or refuses each lazy page, and writes a head from which it is restored again.
 pub fn check_pages(input: &[u8]) -> bool {
     let mut parts = split(input);
-    let mut stored = StoredCheckpoint { slot: SLOT, head: parts.remove(0).1, ..StoredCheckpoint::default() };
+    let head = parts.remove(0).1;
     // A store holds one page per key, and returns them in order.
     parts.sort_by_key(|(key, _)| key.clone());
     parts.dedup_by_key(|(key, _)| key.clone());
-    for (key, page) in &parts {
-        match land::LazyPage::needed(key, page) {
-            Some(prefix) => stored.chunks.push((key.clone(), page.slice(..prefix))),
-            None => stored.pages.push((key.clone(), page.clone())),
-        }
-    }
+    let mut stored = stored(SLOT, head, parts.clone());
     let Ok(mut state) = State::restore(&stored).map_err(|error| error.to_string()) else { return false };
     let mut load = |(key, page): &(Bytes, Bytes)| match PageKey::from_bytes(key).ok().and_then(land::LazyPage::of) {
         Some(wanted) => state.load_page(wanted, Some(page)).map_err(|error| error.to_string()),

@@ -1,13 +1,21 @@
 //! The targets: for each parser, a generator of inputs and a check of its properties.
 
+mod apply;
 mod archive;
 mod checkpoint;
 mod frames;
+mod id_tokens;
+mod json;
+mod live;
 mod log;
 mod tokens;
 
 use crate::random::Random;
 use bytes::Bytes;
+use std::path::{Path, PathBuf};
+
+/// The targets of `--guided`: what a player or a stranger can send.
+pub const GUIDED: [&str; 8] = ["requests", "handshake", "id-token", "json", "apply", "http", "socket", "quic"];
 
 pub struct Target {
     pub group: &'static str,
@@ -21,9 +29,18 @@ pub struct Target {
     pub check: fn(&[u8]) -> bool,
 }
 
+impl Target {
+    /// The folder with the inputs that have broken this parser, or a similar one elsewhere.
+    pub fn regressions(&self) -> PathBuf {
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("regressions").join(self.name)
+    }
+}
+
 const SMALL: usize = 256 << 10;
 /// Serde reserves up to 1 MiB for a list whose length was only announced, and lists nest a few levels deep.
 const SERDE: usize = 5 << 20;
+/// The check holds the node's answers. The node's own threads are bounded only by the limit of the process.
+const LIVE: usize = 64 << 20;
 
 const fn target(
     (group, name): (&'static str, &'static str),
@@ -47,6 +64,12 @@ pub static TARGETS: &[Target] = &[
     target(("tokens", "token-forged"), 300, SMALL, tokens::forged, tokens::check_forged),
     target(("tokens", "token-signed"), 300, SERDE, tokens::body, tokens::check_body),
     target(("tokens", "recovery-code"), 1_000, SMALL, tokens::code, tokens::check_code),
+    target(("tokens", "id-token"), 300, SMALL, id_tokens::parts, id_tokens::check_parts),
+    target(("game", "json"), 2_000, SMALL, json::value, json::check_value),
+    target(("game", "apply"), 500, SERDE, apply::steps, apply::check_steps),
+    target(("live", "http"), 1_000, LIVE, live::http, live::check_http),
+    target(("live", "socket"), 300, LIVE, live::socket, live::check_socket),
+    target(("live", "quic"), 500, LIVE, live::quic, live::check_quic),
     target(("log", "segments"), 1_000, 2 << 20, log::segments, log::check_segments),
     target(("log", "batch"), 12_000, SERDE, log::batch, log::check_batch),
     target(("log", "checkpoint"), 6_000, SERDE, checkpoint::pages, checkpoint::check_pages),

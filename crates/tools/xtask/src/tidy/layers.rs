@@ -93,7 +93,11 @@ pub const LAYERS: &[Layer] = &[
         "primitives world actions intershard land paxos placement wire shard host client-proto consistency-audit checker storage pool archive history",
     ),
     layer("formats", Deterministic, "primitives world actions intershard land paxos placement wire shard"),
-    layer("fuzz", Io, "primitives world land paxos placement wire shard storage archive auth"),
+    layer(
+        "fuzz",
+        Io,
+        "primitives world actions land paxos placement wire shard storage archive transport auth api-json settings gateway node",
+    ),
     layer("harness", Io, "paxos"),
     layer("generator", Io, "harness world paxos placement wire checker storage transport client api-json"),
     layer(
