@@ -29,6 +29,8 @@ const READ_BUFFER: usize = 256;
 const MAX_QUEUED_BYTES: usize = 16 << 10;
 /// The answer to a command fits, so the buffer need not grow.
 const USUAL_MESSAGE_BYTES: usize = 512;
+/// The limit on a message's nesting. The library's 1,024 levels overflow the stack of an unoptimized build.
+const MAX_DEPTH: usize = 256;
 /// The WebSocket protocol's limit.
 const MAX_CLOSE_REASON_BYTES: usize = 123;
 /// Tells the answer to our ping from a Pong frame that a client sends as its heartbeat.
@@ -159,7 +161,19 @@ impl Socket {
 }
 
 pub fn decode(bytes: &[u8]) -> Result<ToGateway, Problem> {
+    deserialize(bytes).map_err(|error| Problem::bad_request(format!("not a message of the protocol: {error}")))
+}
+
+/// Reads MessagePack from a client, with a limit on its nesting.
+pub fn deserialize<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Result<T, rmp_serde::decode::Error> {
     let mut reader = rmp_serde::Deserializer::from_read_ref(bytes);
-    ToGateway::deserialize(&mut reader)
-        .map_err(|error| Problem::bad_request(format!("not a message of the protocol: {error}")))
+    reader.set_max_depth(MAX_DEPTH);
+    T::deserialize(&mut reader)
+}
+
+#[test]
+fn a_message_nested_a_thousand_deep_is_refused_without_overflowing_the_stack() {
+    let ping = |depth| [&b"\x83\xa4type\xa4ping\xa2id\x07\xa1x"[..], &b"\x91".repeat(depth), b"\x01"].concat();
+    assert_eq!(decode(&ping(200)).ok(), Some(ToGateway::Ping { id: 7 }));
+    assert!(decode(&ping(1_020)).is_err());
 }

@@ -7,7 +7,7 @@ use super::close::{Close, CloseCode};
 use super::command_batch::CommandBatch;
 use super::credential::Credential;
 use super::events::{Completion, Event, Events};
-use super::framing::{Received, Socket, decode};
+use super::framing::{Received, Socket, decode, deserialize};
 use super::hello;
 use super::seen_slots::SeenSlots;
 use super::state::SocketState;
@@ -609,6 +609,5 @@ fn message_id(bytes: &[u8]) -> Option<u32> {
     struct WithId {
         id: u32,
     }
-    let mut reader = rmp_serde::Deserializer::from_read_ref(bytes);
-    WithId::deserialize(&mut reader).ok().map(|WithId { id }| id)
+    deserialize(bytes).ok().map(|WithId { id }| id)
 }
