@@ -36,6 +36,7 @@
 //! | `machines` | several nodes on a machine |
 //! | `crowd` | what a player of the web page costs, whatever the size of the cluster |
 //! | `sizes` | the largest pages, requests and answers |
+//! | `large_answers` | many callers who read the largest answers at once |
 //! | `lab` | `icefarm lab`, which needs no cluster |
 //! | `releases` | compatibility with earlier releases |
 
@@ -59,6 +60,7 @@ mod identity;
 mod invalid_frames;
 mod json_logs;
 mod lab;
+mod large_answers;
 mod load;
 mod load_crowd;
 mod lost_majority;
