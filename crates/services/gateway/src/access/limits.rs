@@ -1,5 +1,6 @@
-//! What a caller may request: rates, reads under way, and reads of all shards.
+//! What a caller may request: rates, reads under way, bytes of answers, and reads of all shards.
 
+use super::answer_bytes::{AnswerBytes, Unsent};
 use super::rate_limits::RateLimits;
 use crate::cluster::scans::ScanQueue;
 use crate::protocol::problem::Problem;
@@ -8,6 +9,7 @@ use metrics::Counter;
 use settings::ReloadableSettings;
 use shares::{CallerId, Quota, QuotaPermit, Resource, Scarcity, payload_cost};
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 use world::{PlayerName, Rect};
 
 /// This many fields count as one more request in the rate limit.
@@ -23,12 +25,14 @@ pub struct Limits {
     pub land_scans: ScanQueue,
     /// The callers' shares of a client's operations in flight. Commands need none, because each player's have a rate limit.
     reads: Arc<Quota>,
+    answers: Arc<AnswerBytes>,
     limited: Counter,
 }
 
 impl Limits {
     pub fn new(settings: ReloadableSettings, scarcity: Arc<Scarcity>, limited: Counter) -> Self {
         Self {
+            answers: AnswerBytes::new(settings.memory_limit),
             rates: RateLimits::new(settings),
             summary_scans: ScanQueue::default(),
             land_scans: ScanQueue::default(),
@@ -64,6 +68,22 @@ impl Limits {
         self.reads.take(caller).ok_or_else(|| Problem::too_many(&caller.to_string(), READ_RETRY_MS))
     }
 
+    /// Fails while the large answers that `caller` has had allow it no further read.
+    pub fn check_answers(&self, caller: CallerId) -> Result<(), Problem> {
+        self.answers
+            .check(Instant::now(), caller)
+            .map_err(|(resource, pause)| self.refuse_read(caller, resource, pause))
+    }
+
+    pub fn charge_answer(&self, caller: CallerId, bytes: usize) -> Unsent {
+        self.answers.charge(Instant::now(), caller, bytes, self.rates.requests_per_s())
+    }
+
+    pub fn refuse_read(&self, caller: CallerId, resource: Resource, pause: Duration) -> Problem {
+        self.note_limited(caller, resource);
+        Problem::too_many_bytes(caller, u64::try_from(pause.as_millis() + 1).unwrap_or(u64::MAX))
+    }
+
     /// A rate limit has refused `caller`.
     pub fn note_limited(&self, caller: CallerId, resource: Resource) {
         self.limited.increment(1);
@@ -73,6 +93,7 @@ impl Limits {
     /// Drops the records of callers who have been quiet.
     pub fn sweep(&self) {
         self.scarcity.heavy_callers.expire();
+        self.answers.sweep(Instant::now());
         self.summary_scans.sweep();
         self.land_scans.sweep();
     }

@@ -1,6 +1,7 @@
 //! Access control: who the caller is, and how much it may request.
 
 pub mod admission;
+pub mod answer_bytes;
 pub mod known_services;
 pub mod limits;
 mod proxies;

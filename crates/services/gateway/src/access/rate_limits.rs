@@ -72,6 +72,10 @@ impl RateLimits {
         taken.map_err(|wait_ms| Problem::too_many(player.as_str(), wait_ms))
     }
 
+    pub fn requests_per_s(&self) -> u32 {
+        self.current().settings.requests_per_s
+    }
+
     /// Whether the operator limits registrations per address.
     pub fn limits_registrations(&self) -> bool {
         self.current().settings.accounts.registrations_per_hour.is_some()

@@ -194,6 +194,11 @@ impl Problem {
         Self { retry_after_ms: Some(retry_after_ms), ..Self::new(Kind::TooManyRequests, detail) }
     }
 
+    pub fn too_many_bytes(who: impl Display, retry_after_ms: u64) -> Self {
+        let detail = format!("{who} reads more bytes than this node allows: try again in {retry_after_ms} ms");
+        Self { retry_after_ms: Some(retry_after_ms), ..Self::new(Kind::TooManyRequests, detail) }
+    }
+
     pub fn too_many_registrations(retry_after_ms: u64) -> Self {
         let minutes = retry_after_ms.div_ceil(60_000);
         let detail = format!("this address has registered as many players as it may: try again in {minutes} min");

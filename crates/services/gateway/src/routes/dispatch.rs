@@ -5,6 +5,7 @@
 
 use super::api::{ApiParts, CommandState, FieldCommand, play_routes};
 use super::health::Readiness;
+use super::metering::{self, ChargedTo};
 use super::middleware::Cors;
 use crate::access::admission::{Admission, Arrival, RequestPermit};
 use crate::access::known_services::KnownServices;
@@ -15,6 +16,7 @@ use crate::server::http::{ClientAddr, Handler, close_after, is_long_poll};
 use axum::Router;
 use axum::extract::Request;
 use axum::http::Method;
+use axum::middleware::from_fn_with_state;
 use axum::response::{IntoResponse, Response};
 use futures_util::future::{BoxFuture, FutureExt, ready};
 use settings::ReloadableSettings;
@@ -66,6 +68,7 @@ impl Dispatcher {
         settings: watch::Receiver<ReloadableSettings>,
     ) -> Self {
         let elsewhere = async || Problem::new(Kind::NoSuchPath, "a WebSocket serves no such route: use HTTP");
+        let routes = play_routes(api.clone()).layer(from_fn_with_state(api.limits.clone(), metering::charge));
         Self {
             auth: api.auth.clone(),
             limits: api.limits.clone(),
@@ -73,14 +76,14 @@ impl Dispatcher {
             admission,
             requests,
             commands: api.commands.clone(),
-            router: play_routes(api.clone()).fallback(elsewhere).method_not_allowed_fallback(elsewhere),
+            router: routes.fallback(elsewhere).method_not_allowed_fallback(elsewhere),
             readiness,
             settings,
             cors: None,
         }
     }
 
-    fn dispatch(&self, request: Request, peer: ClientAddr) -> BoxFuture<'_, Response> {
+    fn dispatch(&self, mut request: Request, peer: ClientAddr) -> BoxFuture<'_, Response> {
         // Monitoring must answer when the node is busy, and pages come from a cache.
         let path = request.uri().path();
         if !path.starts_with("/v1/") && path != "/openapi.json" {
@@ -90,7 +93,7 @@ impl Dispatcher {
         let caller = ClientAddr(self.limits.rates.caller(peer.0, request.headers()));
         let command = FieldCommand::of(&request);
         let is_service = command.is_none() && self.known_services.recognizes(&self.auth, request.headers());
-        let permit = match self.admit(&request, (!is_service).then_some(caller)) {
+        let permit = match self.admit(&mut request, (!is_service).then_some(caller)) {
             Ok(permit) => permit,
             Err(problem) => return Box::pin(ready(problem.into_response())),
         };
@@ -103,7 +106,7 @@ impl Dispatcher {
     }
 
     /// A long poll gets no permit, because it is no load while it waits.
-    fn admit(&self, request: &Request, charged: Option<ClientAddr>) -> Result<Option<Permits<'_>>, Problem> {
+    fn admit(&self, request: &mut Request, charged: Option<ClientAddr>) -> Result<Option<Permits<'_>>, Problem> {
         self.requests.increment(1);
         if self.settings.borrow().awaits_stored {
             return Err(Problem::starting());
@@ -113,12 +116,16 @@ impl Dispatcher {
         if let Some(arrival) = arrival {
             self.admission.admit(arrival)?;
         }
+        let reader =
+            charged.filter(|_| arrival.is_some() && request.method().is_safe()).map(|from| CallerId::at(from.0));
+        if let Some(reader) = reader {
+            request.extensions_mut().insert(ChargedTo(reader));
+        }
         if is_long_poll(request.uri()) {
             return Ok(None);
         }
 
-        let reader = charged.filter(|_| arrival.is_some() && request.method().is_safe());
-        let read = reader.map(|reader| self.limits.begin_read(CallerId::at(reader.0))).transpose()?;
+        let read = reader.map(|reader| self.limits.begin_read(reader)).transpose()?;
         Ok(Some(Permits { _request: self.admission.begin_request(), _read: read }))
     }
 }

@@ -8,12 +8,14 @@
 //! | `health`, `metrics` | `/healthz`, `/readyz` and `/metrics` |
 //! | `operator_auth` | restricts routes to operators |
 //! | `dispatch` | what precedes every route: CORS, the rate limit, load shedding |
+//! | `metering` | charges reads by the size of their answers |
 //! | `middleware`, `compression_cache` | the settings of CORS and compression; bodies that are compressed once |
 
 pub mod api;
 mod compression_cache;
 mod dispatch;
 pub mod health;
+mod metering;
 pub mod metrics;
 pub mod middleware;
 pub mod operator_auth;
@@ -54,7 +56,9 @@ impl Routes {
     /// All routes, with their middleware.
     pub fn service(&self, listener: Listener) -> Service {
         let operators = &self.api.operators;
-        let api = api::routes(self.api.clone()).merge(socket::routes(self.sockets.clone()));
+        let api = api::routes(self.api.clone())
+            .layer(from_fn_with_state(self.api.limits.clone(), metering::charge))
+            .merge(socket::routes(self.sockets.clone()));
         let health = health::routes(self.dispatcher.readiness.clone())
             .layer(from_fn_with_state(operators.clone(), operator_auth::mark_untrusted));
         let monitoring = metrics::routes(self.metrics.clone())

@@ -97,11 +97,11 @@ impl Socket {
         }
     }
 
-    /// Queues a control message.
-    pub fn queue(&mut self, message: &impl serde::Serialize) {
+    /// Queues a control message, and returns its size.
+    pub fn queue(&mut self, message: &impl serde::Serialize) -> usize {
         self.queue_with(|bytes| {
             rmp_serde::encode::write_named(bytes, message).expect("our messages have a MessagePack form");
-        });
+        })
     }
 
     /// Queues the message that `write` appends, and returns its size.

@@ -14,13 +14,14 @@ use super::state::SocketState;
 use super::subscriptions::Subscriptions;
 use super::{follows, requests, tunnel, viewport};
 use crate::access::admission::Arrival;
+use crate::access::answer_bytes::{BYTES_PER_REQUEST, Unsent};
 use crate::cluster::areas::Area;
 use crate::cluster::peer_gateways::PeerGateways;
 use crate::cluster::{commands, idempotency};
 use crate::handover::Handover;
 use crate::protocol::messages::{
-    AREAS, ApiRequest, Command, Each, FEATURES, FOLLOWS, FromGateway, Hello, Look, MAX_SEEN, PROTOCOL, ToGateway,
-    Welcome,
+    AREAS, ApiRequest, Command, Each, FEATURES, FOLLOWS, FromGateway, Hello, Listen, Look, MAX_SEEN, PROTOCOL,
+    ReadEvents, ToGateway, Welcome,
 };
 use crate::protocol::problem::{Kind, Problem};
 use crate::server::http::ClientAddr;
@@ -137,6 +138,8 @@ struct Session {
     has_written: bool,
     /// The `request` messages without a response.
     tunnelled: usize,
+    /// The charge for a large answer, until it is flushed.
+    unsent: Option<Box<Unsent>>,
     last_command: Instant,
     last_received: Instant,
     malformed: u32,
@@ -241,6 +244,7 @@ async fn handshake(
         has_screen: screen,
         has_written: false,
         tunnelled: 0,
+        unsent: None,
         last_command: Instant::now(),
         last_received: Instant::now(),
         malformed: 0,
@@ -294,7 +298,10 @@ impl Session {
                 Step::Deliver(Some(delivery)) => self.deliver(socket, delivery).await?,
                 Step::Deliver(None) if self.mailbox.is_displaced() => return Err(Close::displaced("watched blocks")),
                 Step::Deliver(None) => return Err(Close::with(CloseCode::Away, Problem::stopping())),
-                Step::Flush => socket.flush().await?,
+                Step::Flush => {
+                    socket.flush().await?;
+                    self.unsent = None;
+                }
             }
         }
     }
@@ -365,7 +372,7 @@ impl Session {
                 for Receipt { shard, slot, .. } in &completion.seen {
                     self.seen.add(&self.shared.hub, *shard, *slot).await;
                 }
-                socket.queue(&completion.answer);
+                self.charge_answer(socket.queue(&completion.answer));
             }
             Event::Responded(response) => {
                 self.tunnelled -= 1;
@@ -375,7 +382,7 @@ impl Session {
             }
             Event::Pushed(Some(message), rest) => {
                 self.events.follow(rest);
-                socket.queue(&message);
+                self.charge_answer(socket.queue(&message));
             }
             Event::Completed(None) | Event::Pushed(None, _) | Event::Nothing => {}
             Event::Displaced(resource) => return Err(Close::displaced(resource)),
@@ -402,6 +409,12 @@ impl Session {
         Ok(())
     }
 
+    fn charge_answer(&mut self, bytes: usize) {
+        if bytes >= BYTES_PER_REQUEST {
+            self.unsent = Some(Box::new(self.shared.limits.charge_answer(self.caller, bytes)));
+        }
+    }
+
     async fn deliver(&mut self, socket: &mut Socket, delivery: Delivery) -> Result<(), Close> {
         let (mut frames, rules) = (delivery.frames, self.client.rules());
         if rules.version != self.rules {
@@ -421,6 +434,14 @@ impl Session {
 
     /// Handles a message; returns the answer if there is one at once.
     async fn handle(&mut self, decoded: ToGateway) -> Option<FromGateway> {
+        if let ToGateway::Listen(Listen { id, .. })
+        | ToGateway::Events(ReadEvents { id, .. })
+        | ToGateway::Cheers { id, .. } = decoded
+            && let Some(refusal) = refused(id, self.shared.limits.check_answers(self.caller))
+        {
+            return Some(refusal);
+        }
+
         match decoded {
             ToGateway::Ping { id } => {
                 if self.is_quiet {
