@@ -99,6 +99,8 @@ pub struct Client {
     inner: Arc<Inner>,
     /// Whether this handle's requests may wait for a batch.
     is_batched: bool,
+    /// Whether this handle's equal reads [share a request](crate::shared_reads).
+    shares_reads: bool,
     /// The client that carries this handle's subscriptions, if that is another.
     carrier: Option<Arc<Inner>>,
 }
@@ -219,6 +221,7 @@ impl Client {
                 site_finder: OnceLock::new(),
             }),
             is_batched: false,
+            shares_reads: false,
             carrier: None,
         })
     }
@@ -228,6 +231,13 @@ impl Client {
     #[must_use]
     pub fn batched(self) -> Self {
         Self { is_batched: true, ..self }
+    }
+
+    /// For a gateway: a handle whose equal reads share a request.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn sharing_reads(self) -> Self {
+        Self { shares_reads: true, ..self }
     }
 
     /// For a gateway: a handle whose subscriptions share the packets of `carrier`. The reads that begin them stay with this client.
@@ -474,7 +484,7 @@ impl Client {
     }
 }
 
-async fn outcome(receiver: oneshot::Receiver<Outcome>) -> Outcome {
+async fn outcome(receiver: impl Future<Output = Result<Outcome, oneshot::error::RecvError>>) -> Outcome {
     let wait = Wait::begin();
     let mut outcome = receiver.await.unwrap_or_else(|_| (Err(Error::Closed), Details::default()));
     wait.end(&mut outcome.1);

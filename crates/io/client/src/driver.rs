@@ -10,6 +10,7 @@ use crate::direct::{Caller, DirectRequests, Unanswered};
 use crate::error::{ConnectError, Error, Tried, WhyNot};
 use crate::pipeline::{Batch, Completion, PipelineQueue};
 use crate::profile::NodeEntry;
+use crate::shared_reads::{self, Flight, SharedRead, SharedReads};
 use crate::stopwatch::Stopwatch;
 use crate::subscriptions::Subscribers;
 use bytes::Bytes;
@@ -65,6 +66,8 @@ pub(crate) enum Call {
     Start(Operation, Waiter),
     /// Starts many operations, all for the same pipeline.
     StartAll(Vec<(Operation, u64)>, Arc<PipelineQueue>),
+    /// Starts a read, together with equal ones.
+    Share(Box<SharedRead>, shared_reads::Caller),
     /// Sends a request to one node, once.
     Direct(NodeId, Box<RequestBody>, Caller),
     /// Makes the call with the next batch.
@@ -129,6 +132,7 @@ pub(crate) type Outcome = (Result<Success, Error>, Details);
 pub(crate) enum Waiter {
     One(oneshot::Sender<Outcome>),
     PipelineQueue { queue: Arc<PipelineQueue>, tag: u64 },
+    Shared(Box<Flight>),
 }
 
 /// What callers can read without asking the driver.
@@ -170,6 +174,7 @@ pub(crate) struct Driver {
     waiter: Vec<Option<Waiter>>,
     batch: Batch,
     batched: BatchedCalls<Call>,
+    shared_reads: SharedReads,
     direct: DirectRequests,
     subscribers: Arc<Subscribers>,
     /// Why the nodes refuse this client's token, if one has said so since the last welcome.
@@ -215,6 +220,7 @@ impl Driver {
             waiter: Vec::new(),
             batch: Batch::default(),
             batched: BatchedCalls::new(),
+            shared_reads: SharedReads::default(),
             direct: DirectRequests::default(),
             subscribers: Arc::new(Subscribers::new(stopwatch.origin().into_std())),
             stopwatch,
@@ -291,8 +297,10 @@ impl Driver {
         let mut calls = Vec::new();
         let mut events = Vec::new();
         let mut timer = std::pin::pin!(sleep_until(Instant::now()));
-        while !(self.draining && self.proto.in_flight() == 0 && self.backlog.is_empty()) {
-            let next = self.proto.next_timeout().into_iter().chain(self.batched.deadline()).min();
+        while !(self.draining && self.proto.in_flight() == 0 && self.backlog.is_empty() && self.shared_reads.is_empty())
+        {
+            let next = [self.proto.next_timeout(), self.batched.deadline(), self.shared_reads.deadline()];
+            let next = next.into_iter().flatten().min();
             let wake = next.map(|next| self.stopwatch.origin() + Duration::from_micros(next.0));
             // Most deadlines are cancelled by an answer. Waking once in vain costs less than moving the timer for each.
             if let Some(wake) = wake.filter(|wake| timer.is_elapsed() || *wake < timer.deadline()) {
@@ -500,6 +508,11 @@ impl Driver {
         if self.batched.deadline().is_some_and(|deadline| deadline <= now || self.draining) {
             self.begin_batch(now);
         }
+        while let Some(flight) = self.shared_reads.take_due(now) {
+            let SharedRead { read, options, .. } = flight.of;
+            let operation = Operation::Read { read, level: options.level, from: options.from };
+            self.start(now, operation, Waiter::Shared(Box::new(flight)));
+        }
     }
 
     fn begin_batch(&mut self, now: Now) {
@@ -515,6 +528,12 @@ impl Driver {
                 for (operation, tag) in all {
                     self.start(now, operation, Waiter::PipelineQueue { queue: queue.clone(), tag });
                 }
+            }
+            Call::Share(shared, caller) => {
+                // The rank that an SLA's read has met would not count the wait.
+                let has_sla = shared.options.level.is_none() && self.proto.default_sla(shared.read).is_some();
+                let max_wait = if has_sla { Duration::ZERO } else { shared_reads::MAX_WAIT };
+                self.shared_reads.join(now, *shared, caller, max_wait);
             }
             Call::Direct(node, body, caller) => self.send_direct(node, *body, caller),
             Call::Batched(call) => {
@@ -594,6 +613,7 @@ impl Driver {
     fn fail(&mut self, waiter: Waiter, failure: Failure) {
         match waiter {
             Waiter::One(caller) => _ = caller.send((Err(failure.into()), Details::default())),
+            Waiter::Shared(flight) => self.shared_reads.finish(*flight, (Err(failure.into()), Details::default())),
             Waiter::PipelineQueue { queue, tag } => {
                 self.batch.push(queue, Completion { tag, result: Err(failure.into()) });
                 self.batch.hand_over();
@@ -611,13 +631,14 @@ impl Driver {
 
     /// Passes each outcome to the caller or pipeline that waits for it.
     fn finish(&mut self) {
-        let Self { proto, waiter, batch, .. } = self;
+        let Self { proto, waiter, batch, shared_reads, .. } = self;
         proto.drain_outcomes(|op, result, details| match waiter[op.slot()].take() {
             Some(Waiter::PipelineQueue { queue, tag }) => {
                 batch.push(queue, Completion { tag, result: result.map(Success::in_brief).map_err(Error::from) });
             }
             // If the caller has gone, it no longer needs the outcome.
             Some(Waiter::One(caller)) => _ = caller.send((result.map_err(Error::from), details)),
+            Some(Waiter::Shared(flight)) => shared_reads.finish(*flight, (result.map_err(Error::from), details)),
             None => {}
         });
         batch.hand_over();

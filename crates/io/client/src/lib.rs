@@ -31,6 +31,7 @@ mod redaction;
 mod service;
 mod session_check;
 mod shared_documents;
+mod shared_reads;
 mod sites;
 mod status;
 mod stop_check;

@@ -124,7 +124,7 @@ impl ClientProto {
     }
 
     /// The default SLA for a read of land, if all its shards have the same.
-    pub(super) fn default_sla(&self, read: Read) -> Option<Sla> {
+    pub fn default_sla(&self, read: Read) -> Option<Sla> {
         let (seed, levels) = (self.seed?, self.routes.read_levels()?);
         let sla_of = |chunk| levels.sla_of(Bucket::of_chunk(seed, chunk));
         match read {

@@ -2,17 +2,23 @@
 
 use super::Client;
 use crate::direct::Unanswered;
-use crate::driver::{Call, Operation};
+use crate::driver::{Call, Operation, Outcome};
 use crate::error::{Error, Unmet};
 use crate::player::mismatched_answer;
+use crate::shared_reads::SharedRead;
 use crate::watch::Watch;
 use client_proto::{Applied, Details, Read, Reason, SlaCounts, SlaResult, Success};
+use futures_util::future::{Either, TryFutureExt};
 use paxos::{NodeId, Slot};
 use placement::ShardId;
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout};
+use wire::accounts::{RecordQuery, RecordReply};
 use wire::{AnswerBody, CheerCounts, Holdings, Level, Query, Receipt, Reply, RequestBody, ShardSetDigest, Sla};
+use world::document::Reader;
+use world::rules::channels::ChannelAccess;
 use world::{Account, Acorns, Block, Census, ChunkId, FieldId, FieldView, PlayerName, PlayerView, Rect};
 
 /// Which consistency a read needs, and which node answers it.
@@ -312,11 +318,10 @@ impl Client {
     }
 
     pub(crate) async fn read_with(&self, read: Read, consistency: Consistency) -> Result<(Success, Details), Error> {
-        let operation = match consistency {
-            Consistency::Options(ReadOptions { level, from }) => Operation::Read { read, level, from },
-            Consistency::Sla(sla) => Operation::SlaRead { read, sla, since: Instant::now() },
+        let (mut result, mut details) = match consistency {
+            Consistency::Options(options) => self.ask_read(read, options).await,
+            Consistency::Sla(sla) => self.ask_detailed(Operation::SlaRead { read, sla, since: Instant::now() }).await,
         };
-        let (mut result, mut details) = self.ask_detailed(operation).await;
 
         if let Err(Error::Unavailable { unmet, .. }) = &mut result {
             let sla = details.sla.take().map(|ended| Unmet::Sla { sla: ended.sla, elapsed: ended.elapsed });
@@ -326,6 +331,39 @@ impl Client {
     }
 
     pub(crate) async fn read(&self, read: Read, options: ReadOptions) -> Result<Success, Error> {
-        self.ask(Operation::Read { read, level: options.level, from: options.from }).await
+        self.ask_read(read, options).await.0
+    }
+
+    fn ask_read(&self, read: Read, options: ReadOptions) -> impl Future<Output = Outcome> {
+        match self.shares_reads.then(|| SharedRead::new(read, options)).flatten() {
+            // Boxed, so that the future of a field's read stays small.
+            Some(shared) => Either::Left(Box::pin(self.ask_shared(shared))),
+            None => {
+                Either::Right(self.ask_detailed(Operation::Read { read, level: options.level, from: options.from }))
+            }
+        }
+    }
+
+    /// All readers of a public channel get the same lines, so they ask without their own rights, and share one request.
+    async fn ask_shared(&self, shared: SharedRead) -> Outcome {
+        if let Read::Record(RecordQuery::Lines(channel, after, Reader::Player(_) | Reader::Service)) = shared.read
+            && self.rules().mechanics.logic.channel_at(&channel).is_ok_and(|rules| rules.read == ChannelAccess::Anybody)
+            && let Some(public) =
+                SharedRead::new(Read::Record(RecordQuery::Lines(channel, after, Reader::Public)), shared.options)
+        {
+            match self.join(public).await {
+                // The shard's rules differ from this client's.
+                (Ok(Success::Record(record, _)), _) if matches!(*record, RecordReply::Rejected(_)) => {}
+                outcome => return outcome,
+            }
+        }
+        self.join(shared).await
+    }
+
+    async fn join(&self, shared: SharedRead) -> Outcome {
+        let (caller, receiver) = oneshot::channel();
+        // If the driver has ended, the dropped caller says so.
+        let _ = self.inner.calls.send(Call::Share(Box::new(shared), caller)).await;
+        super::outcome(receiver.map_ok(Arc::unwrap_or_clone)).await
     }
 }

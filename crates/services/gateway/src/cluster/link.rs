@@ -116,7 +116,7 @@ impl LinkConfig {
                 Options { requests: requests.clone(), ..Options::default() },
             );
             match self.connect((token, None), self.nodes.clone(), options).await {
-                Ok(client) => break client,
+                Ok(client) => break client.sharing_reads(),
                 Err(error) => {
                     tracing::debug!(%error, "the gateway cannot connect to its cluster yet");
                     failed.send_replace(Some(error.to_string()));
