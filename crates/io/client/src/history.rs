@@ -164,7 +164,19 @@ impl History {
 
     async fn ask(&self, node: NodeId, call: HistoryCall) -> Result<HistoryReply, Error> {
         let timeout = call.timeout() + RELAY_MARGIN;
-        match self.client.ask_node(node, RequestBody::History(Box::new(HistoryAsk::Call(call))), timeout).await {
+        let (body, began) = (RequestBody::History(Box::new(HistoryAsk::Call(call))), tokio::time::Instant::now());
+        let answer = loop {
+            match self.client.ask_node(node, body.clone(), timeout).await {
+                // A node refuses large replies to a gateway whose connection is congested.
+                Ok(AnswerBody::Refused(Refusal::Overloaded { retry_after_ms })) if began.elapsed() < timeout => {
+                    let jitter_ms = fastrand::u64(..=4 * retry_after_ms);
+                    tokio::time::sleep(Duration::from_millis(retry_after_ms + jitter_ms)).await;
+                }
+                answer => break answer,
+            }
+        };
+
+        match answer {
             Ok(AnswerBody::History(answer)) => match *answer {
                 HistoryAnswer::Reply(HistoryReply::Failed(failure)) => Err(failure.into()),
                 HistoryAnswer::Reply(reply) => Ok(reply),

@@ -26,6 +26,13 @@ impl ClientLink {
         }
     }
 
+    pub(crate) fn backlog(&self) -> usize {
+        match self {
+            Self::Quic(link) => link.backlog(),
+            Self::Local(link) => link.backlog(),
+        }
+    }
+
     pub(crate) fn close_gracefully(&self, code: CloseCode, reason: &str) {
         match self {
             Self::Quic(link) => link.close_gracefully(code, reason),

@@ -42,6 +42,10 @@ impl Link {
         self.outbox.bytes()
     }
 
+    pub(crate) fn backlog(&self) -> usize {
+        self.outbox.backlog()
+    }
+
     pub(crate) fn new(connection: Connection, outbox: Outbox, stall: Option<Duration>) -> Arc<Self> {
         Arc::new(Self {
             connection,

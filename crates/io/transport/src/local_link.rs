@@ -32,6 +32,10 @@ impl LocalLink {
         self.outgoing.queue.push(frame)
     }
 
+    pub(crate) fn backlog(&self) -> usize {
+        self.outgoing.queue.backlog()
+    }
+
     /// The other end still reads what is queued, and then the reason. This end reads nothing more.
     pub(crate) fn close(&self, code: CloseCode, reason: &str) {
         self.outgoing.closed.get_or_init(|| Closed::by_peer(Some(code), reason));

@@ -445,6 +445,11 @@ impl Transport {
         }
     }
 
+    /// How much of [`Limits::client_queue`] the frames to a client take now.
+    pub fn client_backlog(&self, conn: ConnId) -> usize {
+        self.shared().clients().get(&conn).map_or(0, ClientLink::backlog)
+    }
+
     /// Ends a client's connection: what is queued is sent first, and then the client is told the reason. Frames from it
     /// are no longer delivered; [`Event::ClientDown`](crate::Event::ClientDown) follows. If the client has already
     /// gone, nothing happens.

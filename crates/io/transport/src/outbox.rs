@@ -74,6 +74,12 @@ impl Outbox {
         self.lock().bytes
     }
 
+    /// The bytes that count against the limit.
+    pub(crate) fn backlog(&self) -> usize {
+        let queue = self.lock();
+        queue.bytes - queue.oversized
+    }
+
     /// Queues a frame, or returns why not. Never waits.
     pub(crate) fn push(&self, frame: Bytes) -> Result<(), Refused> {
         let len = u32::try_from(frame.len()).map_err(|_| Refused::TooLarge)?;

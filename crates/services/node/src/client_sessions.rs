@@ -139,6 +139,10 @@ impl ClientSessions {
         self.session(conn).is_some_and(|session| session.player().is_none())
     }
 
+    pub fn is_gateway(&self, conn: ConnId) -> bool {
+        self.session(conn).is_some_and(|session| matches!(session.token.subject, Subject::Gateway(_)))
+    }
+
     /// A connection without a session may have been a player's.
     pub fn id_source(&self, conn: ConnId) -> IdSource {
         match self.session(conn) {

@@ -10,6 +10,7 @@
 //! | `log_thread`, `page_thread`, `metadata_thread` | the threads that write to the disk, each behind a bounded queue |
 //! | `client_sessions`, `authorization`, `client_ids` | authentication of clients; what each token may request; ids that players choose |
 //! | `player_limits` | the rate limits of players' own connections |
+//! | `backpressure` | what a gateway gets while its connection is congested |
 //! | `load_monitor` | whether time is short |
 //! | `keys` | the keys in use, and their rotation |
 //! | `history_relay`, `services` | queries on their way to the history service; its heartbeats, and the archiver's |
@@ -30,6 +31,7 @@
 //! | `clock`, `open_file_limit` | the system's clocks, and the budget of file descriptors |
 
 mod authorization;
+mod backpressure;
 mod check;
 mod client_ids;
 mod client_sessions;

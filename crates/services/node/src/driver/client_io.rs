@@ -2,6 +2,7 @@
 
 use super::{Node, audit_log};
 use crate::authorization::delay_deletion;
+use crate::backpressure;
 use crate::client_ids::{IdSource, scoped_client};
 use crate::client_sessions::OVER_SHARE;
 use crate::client_sessions::{Received, greet};
@@ -229,8 +230,21 @@ impl Node {
         }
     }
 
-    /// Sends the answers in one frame, or in several if their weights have underrated them.
+    /// Sends the answers, or what a congested gateway gets of them.
     fn answer(&mut self, conn: ConnId, answers: &[Answer]) {
+        let backlog = self.transport.client_backlog(transport::ConnId(conn.0));
+        if backlog <= backpressure::CONGESTED_BYTES || !self.clients.is_gateway(conn) {
+            return self.send_frame(conn, answers);
+        }
+
+        let kept = backpressure::shed(answers, backlog, || self.telemetry.answer_shed());
+        if !kept.is_empty() {
+            self.send_frame(conn, &kept);
+        }
+    }
+
+    /// Sends the answers in one frame, or in several if their weights have underrated them.
+    fn send_frame(&mut self, conn: ConnId, answers: &[Answer]) {
         codec::encode_into(answers, &mut self.buffer);
         if self.buffer.len() <= codec::MAX_CLIENT_FRAME {
             return self.send_to_client(conn, bytes::Bytes::copy_from_slice(&self.buffer));

@@ -138,6 +138,10 @@ pub fn describe() {
     );
     describe_counter!("icefarm_handshakes_failed_total", "Handshakes that failed, incoming or outgoing");
     describe_counter!("icefarm_slow_clients_total", "Clients disconnected because they read too slowly");
+    describe_counter!(
+        "icefarm_answers_shed_total",
+        "Answers refused or dropped because a gateway's connection is congested"
+    );
     describe_counter!("icefarm_peer_frames_dropped_total", "Frames for a peer that were dropped, by reason");
     describe_gauge!("icefarm_peer_heard", "1: the peer has answered within the election time-out; 0: it has not");
     describe_gauge!(

@@ -97,6 +97,7 @@ pub struct Telemetry {
     reads: Counter,
     refused: BTreeMap<&'static str, Counter>,
     requests: Counter,
+    answers_shed: Counter,
     checkpoints: Counter,
     chunk_loads: Counter,
     log_reads: Counter,
@@ -142,6 +143,7 @@ impl Telemetry {
                 reads: counter!("icefarm_reads_total"),
                 refused: kinds.into_iter().collect(),
                 requests: counter!("icefarm_requests_total"),
+                answers_shed: counter!("icefarm_answers_shed_total"),
                 checkpoints: counter!("icefarm_checkpoints_total"),
                 chunk_loads: counter!("icefarm_chunk_loads_total"),
                 log_reads: counter!("icefarm_catchup_reads_total"),
@@ -248,6 +250,11 @@ impl Telemetry {
         let authorized = requests.iter().filter(counts).count();
         self.requests.increment((authorized + refused) as u64);
         self.commands.received(now, conn, requests);
+    }
+
+    /// Counts an answer that a congested gateway does not get.
+    pub fn answer_shed(&self) {
+        self.answers_shed.increment(1);
     }
 
     /// Counts a frame from a peer.

@@ -2,6 +2,7 @@
 
 use super::stored::StoredCluster;
 use super::system;
+use crate::backpressure;
 use crate::error::NodeError;
 use gateway::Listeners;
 use settings::NodeConfig;
@@ -31,7 +32,7 @@ pub fn bind_transport(
             oversized_frame: codec::MAX_OVERSIZED_FRAME,
             client_request: codec::MAX_REQUEST_FRAME,
             client_greeting: codec::MAX_GREETING_FRAME,
-            client_queue: 2 * codec::MAX_CLIENT_FRAME,
+            client_queue: backpressure::QUEUE_BYTES,
             ..Limits::default()
         },
         tuning: Tuning::default(),
