@@ -13,6 +13,7 @@ import * as second from "./released/2/messages.ts";
 import * as third from "./released/3/messages.ts";
 import * as fourth from "./released/4/messages.ts";
 import * as fifth from "./released/5/messages.ts";
+import * as sixth from "./released/6/messages.ts";
 
 /** Of today's messages those that a release knows by their name; it passes over the others. */
 type Known<Message, Released> = Extract<Message, { type: Released extends { type: infer Name } ? Name : never }>;
@@ -70,6 +71,16 @@ it("messages of the fifth release are understood, and it understands what it is 
   ];
   expect(checked).toHaveLength(3);
   expect(PROTOCOL).toBe(fifth.PROTOCOL);
+});
+
+it("messages of the sixth release are understood, and it understands what it is sent", () => {
+  const checked = [
+    fits<ToGateway, sixth.ToGateway>("to the gateway"),
+    fits<sixth.FromGateway, Known<FromGateway, sixth.FromGateway>>("from the gateway"),
+    fits<sixth.Frame, Extract<Frame, readonly [sixth.Frame[0], ...unknown[]]>>("land"),
+  ];
+  expect(checked).toHaveLength(3);
+  expect(PROTOCOL).toBe(sixth.PROTOCOL);
 });
 
 it("an exhaustive switch over the deeds of the third release still compiles", () => {
