@@ -1523,13 +1523,18 @@ lines: Array<Line>,
  */
 removed?: Array<number>, 
 /**
- * Set if the channel has dropped later lines, because they were too many or too old.
+ * Set if the reader must discard the lines that it has: the channel has dropped later ones, or its numbers have gone back.
  */
 gap?: boolean, 
 /**
  * The `after` of the next request.
  */
-next: number, };
+next: number, 
+/**
+ * The numbers of all lines that the channel shows, as ranges `[first, last]`. Discard any other line. It is missing if the node
+ * cannot tell.
+ */
+kept?: Array<[number, number]>, };
 
 /**
  * A channel that the client follows from now on.
@@ -2026,13 +2031,18 @@ lines: Array<Line>,
  */
 removed?: Array<number>, 
 /**
- * Set if the channel has dropped later lines, because they were too many or too old.
+ * Set if the reader must discard the lines that it has: the channel has dropped later ones, or its numbers have gone back.
  */
 gap?: boolean, 
 /**
  * The `after` of the next request.
  */
-next: number, };
+next: number, 
+/**
+ * The numbers of all lines that the channel shows, as ranges `[first, last]`. Discard any other line. It is missing if the node
+ * cannot tell.
+ */
+kept?: Array<[number, number]>, };
 
 /**
  * A line with its channel, in an event or an export.
