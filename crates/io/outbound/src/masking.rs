@@ -49,7 +49,11 @@ pub fn mask_urls(mut text: &str) -> String {
         let (scheme, address) = url.split_at(scheme_len(url));
         masked += before;
         // A quotation that is cut off before the path may end within the userinfo.
-        masked += &if end.is_none() && !address.contains('/') { format!("{scheme}{MASK}") } else { mask_url(url) };
+        if end.is_none() && !address.contains('/') {
+            masked.extend([scheme, MASK]);
+        } else {
+            masked += &mask_url(url);
+        }
         text = after;
     }
     masked + text
