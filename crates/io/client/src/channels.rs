@@ -105,7 +105,8 @@ impl Client {
             after,
             known_removals: None,
             kept: Vec::new(),
-            next_read: Some(Level::Eventual),
+            // A program expects its own posts in the first result. A gateway's session is that of all its players.
+            next_read: Some(if self.shares_reads { Level::Eventual } else { Level::Session }),
             updates: None,
         }
     }
@@ -191,7 +192,7 @@ pub struct FollowedChannel {
 
 impl FollowedChannel {
     /// The first call returns at once, and each later one waits until the channel gains or loses a line. Each line is returned once, in order.
-    /// Cancelling loses nothing.
+    /// The first result has this client's own posts, if a replica with them is within reach. Cancelling loses nothing.
     ///
     /// A reader who loses access gets [`ChannelForbidden`](world::Rejection::ChannelForbidden) in place of the next line.
     pub async fn next(&mut self) -> Result<Lines, Error> {
@@ -218,6 +219,7 @@ impl FollowedChannel {
         let ChannelRead { lines, receipt, .. } = match read_at(level).await {
             // The nearest replica may not know yet that the reader has been admitted.
             Err(Error::Rejected(..)) if level != Level::Strong => read_at(Level::Strong).await?,
+            Err(_) if level == Level::Session => read_at(Level::Eventual).await?,
             read => read?,
         };
 

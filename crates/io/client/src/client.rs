@@ -100,7 +100,7 @@ pub struct Client {
     /// Whether this handle's requests may wait for a batch.
     is_batched: bool,
     /// Whether this handle's equal reads [share a request](crate::shared_reads).
-    shares_reads: bool,
+    pub(crate) shares_reads: bool,
     /// The client that carries this handle's subscriptions, if that is another.
     carrier: Option<Arc<Inner>>,
 }
