@@ -4,7 +4,7 @@ use super::paged_table::{PagedRow, PagedTable};
 use super::table::Row;
 use crate::page::{LazyPage, PageFault, PageKey};
 use serde::{Deserialize, Serialize};
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use world::channel::{ChannelAddress, ChannelId, Line, Purge, Stamp};
 use world::rules::channels::ChannelRules;
 use world::{Json, Millis, PlayerName};
@@ -106,8 +106,8 @@ impl ChannelRow {
     pub fn append(&mut self, post: NewLine, rules: &ChannelRules, now: Moment, floor: u64) -> Stamp {
         let stamp = Stamp { number: self.last().max(floor) + 1, time: now.time };
         let NewLine { channel, player, value, has_quota } = post;
-        if let Some(author) = player.filter(|_| has_quota) {
-            self.displace(author, rules, now);
+        if has_quota {
+            self.displace(player, rules, now);
         }
 
         self.address = Some(channel);
@@ -118,17 +118,24 @@ impl ChannelRow {
         stamp
     }
 
-    /// Removes the oldest line of `author`, if the channel is full and the author holds a quarter of it.
-    fn displace(&mut self, author: PlayerName, rules: &ChannelRules, now: Moment) {
-        let is_own = |entry: &LineEntry| entry.player == Some(author);
+    /// Makes room in a full channel at the expense of a player who would hold more than a quarter of it: `poster`, or else the heaviest.
+    fn displace(&mut self, poster: Option<PlayerName>, rules: &ChannelRules, now: Moment) {
         let keep = usize::from(rules.keep);
-        let is_full = self.kept(rules, now).1.count() == keep;
-        if !is_full || 4 * self.entries.iter().filter(|entry| is_own(entry)).count() < keep {
+        if self.kept(rules, now).1.count() < keep {
             return;
         }
 
+        let mut held = BTreeMap::<PlayerName, usize>::new();
+        for author in self.entries.iter().filter_map(|entry| entry.player).chain(poster) {
+            *held.entry(author).or_default() += 1;
+        }
+        let over_share = held.into_iter().filter(|(_, lines)| *lines > keep.div_ceil(4));
+        let Some((author, _)) = over_share.max_by_key(|&(author, lines)| (Some(author) == poster, lines)) else {
+            return;
+        };
+
         // The channel's oldest line is dropped as usual.
-        let oldest = self.entries.iter().position(is_own).filter(|at| *at > 0);
+        let oldest = self.entries.iter().position(|entry| entry.player == Some(author)).filter(|at| *at > 0);
         self.displaced.extend(oldest.and_then(|at| self.entries.remove(at)).map(|entry| entry.stamp.number));
         if self.displaced.len() > MAX_DISPLACED {
             self.displaced.pop_front();
@@ -159,7 +166,7 @@ pub struct NewLine {
     pub channel: ChannelAddress,
     pub player: Option<PlayerName>,
     pub value: Json,
-    /// Whether an author who holds a quarter of the full channel displaces an own line, and not the oldest.
+    /// Whether a full channel drops a line of a player with more than a quarter of it, and not its oldest line.
     pub has_quota: bool,
 }
 

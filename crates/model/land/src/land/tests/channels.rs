@@ -273,6 +273,20 @@ fn a_sender_with_a_quarter_of_a_full_mailbox_displaces_an_own_line_from_level_7(
 }
 
 #[test]
+fn later_mail_of_others_displaces_a_flood_before_the_mail_that_preceded_it() {
+    let mut land = village();
+    land.raise(FeatureLevel::SEVENTH);
+    for author in ["sid"].into_iter().chain(["scrat"; 7]).chain(["sid"]) {
+        post(&mut land, author, "box").unwrap();
+    }
+    for nth in 0..5 {
+        assert_eq!(numbers(&land, 0, "box")[0], 1);
+        act(&mut land, &format!("prize {nth}"), Action::Post(line("box", "1"))).outcome.unwrap();
+    }
+    assert_eq!(numbers(&land, 0, "box"), [7, 8, 9, 10, 11, 12, 13, 14]);
+}
+
+#[test]
 fn a_sender_below_a_quarter_of_a_full_mailbox_drops_its_oldest_line() {
     let mut land = village();
     land.raise(FeatureLevel::SEVENTH);
