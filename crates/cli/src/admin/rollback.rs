@@ -8,6 +8,7 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use serde_json::json;
 use std::collections::BTreeSet;
 use wire::controls::ControlAsk;
+use wire::gateways::HEARTBEAT_TIMEOUT;
 use world::Bucket;
 
 const ACTION: &str = "admin announce-rollback";
@@ -32,6 +33,8 @@ pub async fn announce(session: &Session<'_>) -> Result<(), Failure> {
 
     // Clients start over only now, so that none of them keeps a number from before the skip.
     control(session, ACTION, ControlAsk::AnnounceRollback(session.client.time())).await?;
+    // By then each gateway has heard of it, or refuses all tokens. The operator lets players in next.
+    tokio::time::sleep(HEARTBEAT_TIMEOUT).await;
     if session.globals.json {
         return stdout::json(&json!({ "outcome": "announced", "shards": skipped.len() }));
     }

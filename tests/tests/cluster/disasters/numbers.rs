@@ -92,11 +92,10 @@ fn numbers_move_on_after_each_announced_return_to_a_copy_of_the_disks() {
 
         await_next_second();
         assert_eq!(cluster.cli().json("admin announce-rollback", 0)["shards"], 4);
+        let world = world_of(&cluster);
+        assert!(!worlds.contains(&world), "pages see another world once the command has ended");
+        worlds.push(world);
         players.play(when);
-        let is_new = |world: &Value| !worlds.contains(world);
-        worlds.push(until("pages see another world", LONG, || {
-            Some(world_of(&cluster)).filter(is_new).ok_or_else(String::new)
-        }));
     }
 }
 

@@ -151,6 +151,10 @@ impl Drill {
         self.players.lock().model.rewind(&cold.snapshot);
 
         self.site.start_nodes(None);
+        // An operator may forget this step, and ownership must not depend on it.
+        if !self.dice.one_in(3) {
+            self.run_interrupted("admin announce-rollback");
+        }
     }
 }
 
