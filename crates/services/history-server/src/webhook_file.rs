@@ -123,7 +123,7 @@ impl Entry {
         let player = self.player.as_deref().map(str::parse::<PlayerName>).transpose()?;
         Ok(Webhook {
             name: self.name.clone(),
-            url: url.ok_or("`url` must begin with https:// or http://")?,
+            url: url.ok_or("`url` must begin with https:// or http://, and escape / ? # in a password")?,
             secrets: std::iter::once(&self.secret)
                 .chain(&self.old_secret)
                 .map(|text| text.parse())

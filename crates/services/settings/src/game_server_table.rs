@@ -48,7 +48,7 @@ impl GameServerTable {
         }
 
         Ok(GameServerSettings {
-            url: url.ok_or("`url` must begin with https:// or http://")?,
+            url: url.ok_or("`url` must begin with https:// or http://, and escape / ? # in a password")?,
             secrets: self.secrets(files)?,
             timeout: Duration::from_millis(timeout_ms),
         })
