@@ -56,14 +56,15 @@ const NOT_ERASED: [&str; 4] = [
     "claim plant build offer buy claimEach plantEach buildEach offerEach buyEach harvestEach tendEach uprootEach abandonEach",
 ];
 
-/// Markers share no substring, so that an archive's compression leaves each of them whole.
+/// A text such as `QgQhQi...`. No four of its bytes occur elsewhere, not even in a hexadecimal key, so compression leaves it whole.
 fn marker(nth: usize) -> String {
-    format!("{:032x}", (nth as u128 + 1).wrapping_mul(0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835))
+    let own = ('G'..='Z').nth(nth).expect("a letter for each marker");
+    ('g'..='v').flat_map(|letter| [own, letter]).collect()
 }
 
-/// The rows of [`ERASED`] whose markers `text` has.
+/// The rows of [`ERASED`] whose markers `text` has. The compression of their surroundings may include their ends.
 fn markers_in(text: &str) -> Vec<usize> {
-    (0..ERASED.len()).filter(|nth| text.contains(&marker(*nth))).collect()
+    (0..ERASED.len()).filter(|nth| text.contains(&marker(*nth)[8..24])).collect()
 }
 
 /// The operations of the API: method, path and description.
@@ -148,8 +149,8 @@ fn write_delete_and_search(name: &str, options: &str) {
     cluster.down();
     cluster.up();
     let _history = crate::history::service(&cluster, options);
-    for everything in [new_archive(&cluster), answers(&studio)] {
-        assert_eq!(markers_in(&everything).len(), ERASED.len(), "the search finds what is there");
+    for (place, text) in [("the archive", new_archive(&cluster)), ("the answers", answers(&studio))] {
+        assert_eq!(markers_in(&text), Vec::from_iter(0..ERASED.len()), "the search finds what is in {place}");
     }
     cluster.down();
     cluster.up();
