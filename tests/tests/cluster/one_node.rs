@@ -49,6 +49,7 @@ fn every_verb_of_an_operator_ends_on_a_cluster_of_one_node_with_its_result_or_th
         ("player ban scrat", 0),
         ("token revoke 5d41402abc4b2a76", 0),
         ("audit", 0),
+        ("announce-rollback", 0),
         ("retire history", 0),
         ("rotate token-key", 0),
         ("rotate token-key --finish", 0),

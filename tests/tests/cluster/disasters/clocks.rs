@@ -70,19 +70,24 @@ fn a_base_shares_no_pack_with_one_that_is_a_week_older() {
     let mut cluster = Cluster::start("weekly-base", SINGLE);
     let cli = cluster.cli();
     claim_nth(&cluster, "sid", 0);
-    let packs_of_a_new_base = || -> Vec<_> {
+    let folder = cluster.folder().to_owned();
+    let _ = cli.words("admin backup create archive").expect(0);
+    let first_packs: Vec<_> =
+        must(fs::read_dir(folder.join("archive/pages"))).map(|pack| must(pack).file_name()).collect();
+    let new_base_restores_alone = |trial: &str| {
         let _ = cli.words("admin backup create archive").expect(0);
-        cli.json("admin backup prune archive --keep 0s", 0);
-        let folder = cli.command().get_current_dir().expect("the test's folder").join("archive/pages");
-        must(fs::read_dir(folder)).map(|pack| must(pack).file_name()).collect()
+        copy(&folder.join("archive"), &folder.join(trial));
+        for pack in &first_packs {
+            must(fs::remove_file(folder.join(trial).join("pages").join(pack)));
+        }
+        cli.words(&format!("admin restore {trial} --data {trial}-data --nodes 1")).status == Some(0)
     };
-    let first = packs_of_a_new_base();
-    assert!(packs_of_a_new_base().contains(&first[0]));
+    assert!(!new_base_restores_alone("today"));
 
     cluster.down();
     let mut later = cluster.node_command(N1);
     later.envs(clock::shifted("+7d"));
     must(cluster.start_node(N1, later));
     cluster.wait_ready(&[N1], LONG);
-    assert!(packs_of_a_new_base().iter().all(|pack| !first.contains(pack)));
+    assert!(new_base_restores_alone("next-week"));
 }

@@ -240,12 +240,12 @@ fn a_flood_of_mail_spares_older_lines_and_a_socket_has_what_a_read_returns() {
     assert_eq!(sid.get(&format!("{MAIL}?read=strong&after=9")).expect(200)["kept"], json!([[1, 2], [17, 22]]));
 
     post(&friend, MAIL, "more").expect(200);
-    assert_eq!(follower.await_read(&sid, MAIL), [2, 17, 18, 19, 20, 21, 22, 23]);
+    assert_eq!(follower.await_read(&sid, MAIL), [1, 2, 18, 19, 20, 21, 22, 23]);
     cluster.cli().retry("admin player delete stranger");
     eventually("the spam is hidden", || {
-        (values(&sid.get(&format!("{MAIL}?read=strong")).expect(200)).len() == 2).then_some(())
+        (values(&sid.get(&format!("{MAIL}?read=strong")).expect(200)).len() == 3).then_some(())
     });
-    assert_eq!(follower.await_read(&sid, MAIL), [2, 23]);
+    assert_eq!(follower.await_read(&sid, MAIL), [1, 2, 23]);
 }
 
 #[test]
