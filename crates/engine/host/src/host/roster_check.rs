@@ -5,10 +5,10 @@
 
 use super::Host;
 use crate::clock::{Micros, Mono};
-use crate::controller::led_directory;
 use paxos::NodeId;
 use placement::StoredSettings;
 use primitives::FeatureLevel;
+use shard::state::State;
 use std::collections::BTreeMap;
 use wire::peer::{PeerMessage, RosterCheck};
 
@@ -75,8 +75,15 @@ impl Host {
 
     /// Whether this node is the controller, and its roster has the directory's settings.
     fn has_directory_settings(&self) -> bool {
-        let state = led_directory(&self.routing, &self.replicas);
-        state.is_some_and(|state| state.directory().record().settings == self.cluster.roster().record.settings)
+        let own = &self.cluster.roster().record.settings;
+        self.served_directory().is_some_and(|state| state.directory().record().settings == *own)
+    }
+
+    /// The state of the directory's shard, if this node leads it. At feature level 1 there is no controller, and a downgraded node can keep
+    /// the log there after the others have raised their data. The leader then confirms that nothing is stored.
+    fn served_directory(&self) -> Option<&State> {
+        let replica = self.replicas.get(self.routing.directory_shard())?;
+        replica.is_serving().then(|| replica.state())
     }
 
     fn controller_node(&self, now: Mono) -> Option<NodeId> {
@@ -102,7 +109,7 @@ impl Host {
 
     /// Only the controller sends whole rosters, because it alone knows that a roster is not from a lost history.
     fn answer_roster_check(&self, version: u64) -> Option<PeerMessage> {
-        let answer = if let Some(state) = led_directory(&self.routing, &self.replicas) {
+        let answer = if let Some(state) = self.served_directory() {
             match state.directory().roster_after(version) {
                 Some(roster) => return Some(PeerMessage::Roster(Box::new(roster))),
                 None => RosterCheck::Current,

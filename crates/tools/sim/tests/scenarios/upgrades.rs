@@ -39,3 +39,20 @@ fn the_feature_level_is_raised_only_after_the_last_node_is_upgraded() {
     claim_nth(&mut cluster, 0, 9);
     recover_and_check(&mut cluster);
 }
+
+#[test]
+fn a_node_that_restarts_between_the_two_steps_from_level_1_learns_that_no_settings_are_stored() {
+    let mut cluster = cluster_of(Plan { releases: Releases::Mixed(5 * SECOND), ..quiet(1, 3, 3, 1) });
+    while let Some(node) = old(&cluster).first() {
+        restart(&mut cluster, *node);
+    }
+    let is_raised = |cluster: &Cluster, node| cluster.machine(node).levels().data() == FeatureLevel::NEWEST;
+    assert!(cluster.run_until(20 * SECOND, |cluster| [N1, N2, N3].iter().any(|node| is_raised(cluster, *node))));
+    let (ahead, behind): (Vec<_>, Vec<_>) = [N1, N2, N3].into_iter().partition(|node| is_raised(&cluster, *node));
+    cluster.crash(behind[0]);
+
+    restart(&mut cluster, ahead[0]);
+    let knows = |cluster: &Cluster| cluster.machine(ahead[0]).host().and_then(|host| host.stored_settings()).is_some();
+    assert!(cluster.run_until(20 * SECOND, knows), "the node admits nobody");
+    assert_eq!(log_level(&cluster, ahead[0]), FeatureLevel::FIRST);
+}
