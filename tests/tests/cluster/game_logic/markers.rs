@@ -150,7 +150,7 @@ fn write_delete_and_search(name: &str, options: &str) {
     cluster.up();
     let _history = crate::history::service(&cluster, options);
     for (place, text) in [("the archive", new_archive(&cluster)), ("the answers", answers(&studio))] {
-        assert_eq!(markers_in(&text), Vec::from_iter(0..ERASED.len()), "the search finds what is in {place}");
+        assert_eq!(markers_in(&text), (0..ERASED.len()).collect::<Vec<_>>(), "the search finds what is in {place}");
     }
     cluster.down();
     cluster.up();
