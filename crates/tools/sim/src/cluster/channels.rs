@@ -7,13 +7,23 @@ use crate::player::{Operation, ServiceAction};
 use crate::test_world::{self, SEED};
 use actions::{AccessChange, Action, ActionOutcome};
 use client_proto::Success;
+use std::collections::{BTreeMap, BTreeSet};
 use world::channel::{ChannelAddress, ChannelId, LineId, Post};
-use world::{Command, Json, Outcome};
+use world::{Command, Json, Outcome, PlayerName};
 
 /// The probability that a client also uses a channel when it acts.
 const CHANNEL_PPM: u32 = 400_000;
 /// The probability that it then deletes a player. Only the access list learns of that, so the player goes on farming.
 const DELETION_PPM: u32 = 5_000;
+
+/// Keeps a player's posts before the player's deletion. A real node refuses later ones, and sweeps again when the deletion ends; the
+/// simulator has neither that gate nor that end.
+#[derive(Debug, Default)]
+pub(super) struct Authors {
+    /// The number of each player's posts whose outcome is unknown.
+    open_posts: BTreeMap<PlayerName, u32>,
+    deleted: BTreeSet<PlayerName>,
+}
 
 impl Cluster {
     /// A post whose value no other has.
@@ -38,28 +48,41 @@ impl Cluster {
             return;
         }
 
-        let channel = *self.random.pick(&self.channels());
+        let (author, channel) = (self.players[number].name(), *self.random.pick(&self.channels()));
         let line = Box::new(LineId { channel, number: self.oracle.lines_of(&channel).len() as u64 });
         let operation = match self.random.below(10) {
             _ if self.random.chance(DELETION_PPM) => {
-                let deletion = AccessChange::Delete(self.random.pick(&self.players).name());
-                Operation::Action(ServiceAction::Access(deletion, self.random.bits()))
+                let player = self.random.pick(&self.players).name();
+                if self.authors.open_posts.get(&player).is_some_and(|open| *open > 0) {
+                    return;
+                }
+                self.authors.deleted.insert(player);
+                Operation::Action(ServiceAction::Access(AccessChange::Delete(player), self.random.bits()))
             }
             0 => Operation::Command(Command::ReportLine(line)),
             1 => Operation::Channel(Action::RemoveLine(line)),
             2..5 => Operation::Channel(Action::Post(self.new_post(channel))),
-            // A node's gate would refuse the post.
-            _ if self.oracle.is_deleted(self.players[number].name()) => return,
+            _ if self.authors.deleted.contains(&author) => return,
             _ => Operation::Command(Command::Post(self.new_post(channel))),
         };
-        self.enqueue_op(number, operation, None);
+        let is_post = matches!(operation, Operation::Command(Command::Post(_)));
+        if self.enqueue_op(number, operation, None).is_some() && is_post {
+            *self.authors.open_posts.entry(author).or_default() += 1;
+        }
     }
 
     /// Passes the result of a post to the oracle.
-    pub(super) fn check_post(&mut self, operation: &Operation, success: &Success) {
+    pub(super) fn check_post(&mut self, number: PlayerNo, operation: &Operation, success: &Success) {
         match (operation, success) {
-            (Operation::Command(Command::Post(post)), Success::Command { outcome: Outcome::Posted(stamp), .. }) => {
-                self.oracle.on_posted(self.now, post, *stamp);
+            (Operation::Command(Command::Post(post)), Success::Command { outcome, .. }) => {
+                // A scenario's own posts are not counted.
+                self.authors
+                    .open_posts
+                    .entry(self.players[number].name())
+                    .and_modify(|open| *open = open.saturating_sub(1));
+                if let Outcome::Posted(stamp) = outcome {
+                    self.oracle.on_posted(self.now, post, *stamp);
+                }
             }
             (Operation::Channel(Action::Post(post)), Success::Acted(acted, _)) => {
                 if let Ok(ActionOutcome::Posted(stamp)) = acted.outcome {

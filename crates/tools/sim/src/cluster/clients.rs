@@ -208,7 +208,7 @@ impl Cluster {
             self.check_cheers(number, &pending.operation, success, &details);
             self.check_action(&pending.operation, success);
             self.check_change(&pending, success);
-            self.check_post(&pending.operation, success);
+            self.check_post(number, &pending.operation, success);
         }
         match &result {
             Ok(Success::Changed | Success::Acted(..) | Success::Cheered(_)) => {}
