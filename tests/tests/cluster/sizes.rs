@@ -108,9 +108,9 @@ use placement::ShardId;
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::ready;
 use std::time::Duration;
-use wire::accounts::RecordQuery;
 use wire::codec::{self, MAX_PEER_FRAME};
 use wire::fragments::Assembly;
+use wire::records::RecordQuery;
 use wire::{
     Answer, AnswerBody, BackupAnswer, BackupAsk, ClientId, Level, Query, Refusal, Request, RequestBody, RequestNo,
 };

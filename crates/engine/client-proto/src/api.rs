@@ -5,7 +5,7 @@ use actions::Acted;
 use paxos::{NodeId, Slot};
 use placement::ShardId;
 use std::fmt;
-use wire::accounts::{RecordQuery, RecordReply};
+use wire::records::{RecordQuery, RecordReply};
 use wire::{
     Cheered, ClientId, DirectoryAnswer, Holdings, LedHoldings, Level, NodeReport, Receipt, ReplicaChecksums,
     ReplicaReport, RequestNo, UpgradeReport,

@@ -1,106 +1,12 @@
-//! Messages about accounts: actions, queries of their records, and requests for tokens.
+//! Messages about accounts: requests for tokens, the state of keys, and the spread of the access list.
 
 use crate::Receipt;
-use actions::journal::{JournalEntry, JournalFilter};
-use actions::{ACCESS_BUCKET, Action, ActionRejection, ActionRequest, Binding, BindingId, Link};
+use actions::ActionRejection;
 use placement::{KeyKind, Keyring};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+use world::PlayerView;
 use world::access::AccessRecord;
-use world::channel::{ChannelAddress, ChannelId, ChannelState, Lines};
-use world::document::{Reader, Selection};
-use world::shared::{DocumentPage, SharedId, SharedState};
-use world::{Account, Bucket, Document, PlayerName, PlayerState, PlayerView, Progress, Rejection, Standing, WorldSeed};
-
-/// An action on its way to a shard's leader.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ActionCall {
-    /// The action.
-    pub request: ActionRequest,
-    /// The token of the caller for whom a gateway forwards the action; empty if the connection's own token counts. A gateway has no
-    /// right to grant or to ban, so the leader's node verifies this token itself.
-    #[serde(with = "serde_bytes")]
-    pub token: Vec<u8>,
-}
-
-impl ActionCall {
-    /// Whether this is an operator's or a service's change of the access list.
-    pub fn is_moderation(&self) -> bool {
-        matches!(self.request.action, Action::Access(_)) && self.request.action.is_audited()
-    }
-}
-
-/// A query of what actions have recorded.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum RecordQuery {
-    /// A player's entry in the access list.
-    Standing(PlayerName),
-    /// A player's account and external identities.
-    Profile(PlayerName),
-    /// Whom an id belongs to.
-    Binding(BindingId),
-    /// The journal of the shard that holds this bucket.
-    Journal(Bucket, JournalFilter),
-    /// A player's level, orders, camps and blocked names.
-    Progress(PlayerName),
-    /// A player's wallet, progress, trades and estate.
-    Player(PlayerName),
-    /// Documents, as far as this reader may read them.
-    Documents(Selection, Reader),
-    /// A shared document with its readers, for a subscriber.
-    Shared(SharedId),
-    /// At most this many shared documents of one collection and one shard, from this id on.
-    List(SharedId, u32),
-    /// What this reader lacks of a channel after the line with this number.
-    Lines(ChannelAddress, u64, Reader),
-    /// The same for a subscriber, with the channel's readers.
-    Channel(ChannelId, u64),
-}
-
-impl RecordQuery {
-    /// The bucket whose shard answers.
-    pub fn bucket(&self, seed: WorldSeed) -> Bucket {
-        match self {
-            Self::Standing(_) => ACCESS_BUCKET,
-            Self::Profile(player) | Self::Progress(player) | Self::Player(player) => Bucket::of_player(seed, player),
-            Self::Documents(selection, _) => selection.bucket(seed),
-            Self::Shared(id) | Self::List(id, _) => id.hash.bucket(),
-            Self::Lines(channel, ..) => channel.bucket(seed),
-            Self::Channel(id, _) => id.bucket(),
-            Self::Binding(id) => id.bucket(),
-            Self::Journal(bucket, _) => *bucket,
-        }
-    }
-}
-
-/// The reply to a [`RecordQuery`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum RecordReply {
-    /// The player's standing.
-    Standing(Standing),
-    /// The account, if the player ever registered, and its external identities.
-    Profile(Option<Account>, Vec<Link>),
-    /// The binding, if there is one.
-    Binding(Option<Binding>),
-    /// The entries, the latest first, and the shard's last bucket.
-    Journal(Vec<JournalEntry>, Bucket),
-    /// The player's progress.
-    Progress(Progress),
-    /// The player's state.
-    Player(PlayerState),
-    /// The documents that exist.
-    Documents(Vec<Document>),
-    /// The collection or the channel is unknown, or hidden from the reader.
-    Rejected(Rejection),
-    /// The reply to [`RecordQuery::Shared`].
-    Shared(SharedState),
-    /// The reply to [`RecordQuery::List`].
-    List(DocumentPage),
-    /// The reply to [`RecordQuery::Lines`].
-    Lines(Lines),
-    /// The reply to [`RecordQuery::Channel`].
-    Channel(ChannelState),
-}
 
 /// A request for a player's token. Any node answers it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -10,7 +10,7 @@ mod report;
 #[cfg(test)]
 mod tests;
 
-pub use envelope::{ClientId, Envelope, RequestNo, Ticket};
+pub use envelope::{ActionCall, ClientId, Envelope, RequestNo, Ticket};
 pub use handshake::{Greeting, Hello, Welcome};
 pub(crate) use query::weight_of;
 pub use query::{MAX_FIELDS, Query, Reply};

@@ -3,7 +3,7 @@
 //!
 //! Each match names every variant, so that a new variant does not compile until it has been given a level.
 
-use crate::accounts::{FirstLogin, RecordQuery, RecordReply, TokenAsk};
+use crate::accounts::{FirstLogin, TokenAsk};
 use crate::backup::{BackupAnswer, BackupAsk};
 use crate::client::{AnswerBody, Change, Query, Refusal, Reply, RequestBody};
 use crate::controls::ControlAsk;
@@ -12,14 +12,13 @@ use crate::gateways::GatewaysAnswer;
 use crate::history::{HistoryAnswer, HistoryAsk, HistoryCall, HistoryFailure, HistoryQuery, HistoryReply, Period};
 use crate::peer::{PeerMessage, Probe, ProbeReply, ShardChange};
 use crate::processes::ProcessState;
+use crate::records::RecordReply;
 use crate::stream::Topic;
 use crate::vitals::{Vitals, VitalsAsk};
 use actions::ActionOutcome;
 use actions::journal::JournalEntry;
 use paxos::{Message, Value};
 use placement::directory::Move;
-use world::Holder;
-use world::document::Selection;
 use world::{EventKind, FeatureLevel};
 
 impl PeerMessage {
@@ -161,7 +160,7 @@ impl Query {
             | Self::Estate(_)
             | Self::Census(_)
             | Self::Changes { .. } => FeatureLevel::FIRST,
-            Self::Record(query) => query.since(),
+            Self::Record(query) => query.declaration().since,
             Self::Account(_) | Self::Cheers(_) => FeatureLevel::THIRD,
             Self::Trades(_) | Self::Dues(_) | Self::Purse(..) => FeatureLevel::SECOND,
         }
@@ -217,21 +216,6 @@ impl AnswerBody {
             }
             Self::Changed | Self::Node(_) | Self::Shards(_) => FeatureLevel::FIRST,
             Self::Upgrade(_) | Self::Checksums(_) | Self::Holdings(_) | Self::Located(_) => FeatureLevel::SECOND,
-        }
-    }
-}
-
-impl RecordQuery {
-    fn since(&self) -> FeatureLevel {
-        match self {
-            Self::Documents(Selection::One(Holder::Key(_), _), _) | Self::Shared(_) | Self::List(..) => {
-                FeatureLevel::FIFTH
-            }
-            Self::Lines(..) | Self::Channel(..) => FeatureLevel::SIXTH,
-            Self::Player(_) | Self::Documents(..) => FeatureLevel::FOURTH,
-            Self::Standing(_) | Self::Profile(_) | Self::Binding(_) | Self::Journal(..) | Self::Progress(_) => {
-                FeatureLevel::THIRD
-            }
         }
     }
 }

@@ -9,7 +9,8 @@
 //! | [`splits`] | the load of shards that may be split |
 //! | [`fragments`] | parts of checkpoints that exceed a frame |
 //! | [`gateways`] | the heartbeats of standalone gateways |
-//! | [`accounts`] | actions, their records, and requests for tokens |
+//! | [`records`] | queries of single records: players, documents, lines, the journal |
+//! | [`accounts`] | requests for tokens, keys, and the spread of the access list |
 //! | [`history`], `news_filter` | queries of the history service |
 //! | [`audit`] | samples and reports of the consistency audit |
 //! | [`cheers`] | cheers between clients, outboxes and shards |
@@ -52,6 +53,7 @@ pub mod peer_handshake;
 pub mod policy;
 pub mod processes;
 pub mod receipt;
+pub mod records;
 pub mod released;
 pub mod session;
 pub mod shard_location;

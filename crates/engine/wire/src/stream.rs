@@ -3,8 +3,8 @@
 //! Both directions are numbered, and a gap ends the stream. The client then subscribes again, at any replica, from the slots that it has
 //! seen. `docs/internals/push.md` explains the protocol.
 
-use crate::accounts::RecordQuery;
 use crate::client::weight_of;
+use crate::records::RecordQuery;
 use crate::{CheerCounts, Receipt, Reply};
 use paxos::Slot;
 use placement::ShardId;

@@ -46,7 +46,7 @@ impl Action {
     }
 
     pub fn chunk(&self) -> Option<ChunkId> {
-        actions::Action::from(self.clone()).chunk()
+        actions::Action::from(self.clone()).declaration().target.chunk()
     }
 
     pub fn is_audited(&self) -> bool {

@@ -10,7 +10,7 @@ use client_proto::{Read, SlaResult, Success};
 use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::sleep;
-use wire::accounts::{RecordQuery, RecordReply};
+use wire::records::{RecordQuery, RecordReply};
 use wire::{Level, Receipt};
 use world::channel::{ChannelAddress, ChannelId, LineId, Lines, Post, Stamp};
 use world::document::Reader;

@@ -7,7 +7,7 @@ use crate::service::{Service, random_key};
 use actions::{Action, ActionOutcome, ActionRejection};
 use client_proto::{Read, SlaResult, Success};
 use wire::Receipt;
-use wire::accounts::{RecordQuery, RecordReply};
+use wire::records::{RecordQuery, RecordReply};
 use world::document::{Reader, Selection};
 use world::{Change, Changed, CollectionName, Command, Document, Holder, Outcome, PlayerName};
 

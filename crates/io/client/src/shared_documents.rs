@@ -8,7 +8,7 @@ use crate::player::mismatched_answer;
 use crate::subscriptions::LatestShared;
 use client_proto::{Read, Success};
 use tokio::sync::watch;
-use wire::accounts::{RecordQuery, RecordReply};
+use wire::records::{RecordQuery, RecordReply};
 use wire::stream::Position;
 use wire::{Level, Receipt};
 use world::document::Reader;

@@ -125,7 +125,7 @@ mod tests {
     use super::*;
     use crate::error::Error;
     use client_proto::Details;
-    use wire::accounts::RecordQuery;
+    use wire::records::RecordQuery;
     use world::document::Reader;
     use world::{ChannelAddress, ChannelHolder};
 

@@ -1,10 +1,9 @@
 //! The actions that change the [access list](primitives::access).
 
-use primitives::Permission;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 use world::rules::duration;
-use world::{FeatureLevel, LoginId, Millis, PlayerName, TokenId};
+use world::{LoginId, Millis, PlayerName, TokenId};
 
 /// The longest ban, and the longest waiting period, in days. A longer one is cut to it.
 pub const MAX_TERM_DAYS: u64 = 100_000;
@@ -98,22 +97,7 @@ impl AccessChange {
 
     /// The player concerned.
     pub fn player(self) -> Option<PlayerName> {
-        match self {
-            Self::Ban(player)
-            | Self::BanFor(player, _)
-            | Self::Unban(player)
-            | Self::Revoke(player)
-            | Self::SignOut { player, .. }
-            | Self::SignOutAndUnlink { player, .. }
-            | Self::Unlink(player, _)
-            | Self::Unlinked(player, _)
-            | Self::Delete(player)
-            | Self::DeleteAfter(player, _)
-            | Self::CancelDeletion(player)
-            | Self::Expire(player)
-            | Self::Deleted(player) => Some(player),
-            Self::RevokeToken(_) | Self::RevokeExpiring { .. } | Self::Prune(_) => None,
-        }
+        self.columns().0
     }
 
     /// The label in the audit log.
@@ -141,43 +125,6 @@ impl AccessChange {
             Self::Unlink(_, Some(login)) => format!("login {login}"),
             Self::Unlink(_, None) => "all logins".to_owned(),
             _ => String::new(),
-        }
-    }
-
-    pub(super) fn permission(self) -> Option<Permission> {
-        Some(match self {
-            Self::Ban(_) | Self::BanFor(..) => Permission::Ban,
-            Self::Unban(_) => Permission::Unban,
-            Self::Revoke(_) => Permission::Revoke,
-            Self::Unlink(..) => Permission::Unlink,
-            Self::Delete(_) | Self::DeleteAfter(..) | Self::CancelDeletion(_) => Permission::Delete,
-            _ => return None,
-        })
-    }
-
-    /// What operators and services may ask for is audited; what players and the cluster do is not, apart from a player's deletion.
-    pub(super) fn is_audited(self) -> bool {
-        self.permission().is_some() || matches!(self, Self::RevokeToken(_) | Self::RevokeExpiring { .. })
-    }
-
-    pub(super) fn since(self) -> FeatureLevel {
-        match self {
-            Self::Ban(_)
-            | Self::Unban(_)
-            | Self::Revoke(_)
-            | Self::SignOut { .. }
-            | Self::Delete(_)
-            | Self::Deleted(_)
-            | Self::RevokeToken(_) => FeatureLevel::THIRD,
-            Self::RevokeExpiring { .. }
-            | Self::Prune(_)
-            | Self::BanFor(..)
-            | Self::DeleteAfter(..)
-            | Self::CancelDeletion(_)
-            | Self::Expire(_)
-            | Self::Unlink(..)
-            | Self::SignOutAndUnlink { .. }
-            | Self::Unlinked(..) => FeatureLevel::FOURTH,
         }
     }
 }

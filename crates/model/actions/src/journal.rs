@@ -1,7 +1,7 @@
 //! The journal: each shard's record of its audited [actions](crate). It is both the table of idempotency keys and the audit log, so
 //! neither can have an entry that the other lacks.
 
-use crate::{Action, ActionOutcome, ActionRejection, ActionRequest, Actor, Note};
+use crate::{Action, ActionOutcome, ActionRejection, ActionRequest, Actor, Audit, Note};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::str::FromStr;
@@ -70,12 +70,16 @@ pub struct JournalEntry {
 impl JournalEntry {
     /// The feature level that the entry came with. A later rejection occurs only with a later action.
     pub fn since(&self) -> FeatureLevel {
-        self.outcome.iter().map(ActionOutcome::since).fold(self.request.action.since(), Ord::max)
+        self.outcome.iter().map(ActionOutcome::since).fold(self.request.action.declaration().since, Ord::max)
     }
 
     /// The entry in words.
     pub fn note(&self) -> Note {
-        let (verb, detail) = self.request.action.describe();
+        let verb = match self.request.action.declaration().audit {
+            Audit::Logged(label) | Audit::Keyed(label) => label,
+            Audit::Skipped => "other",
+        };
+        let detail = self.request.action.detail();
         let detail = match self.outcome {
             Ok(ActionOutcome::Charged(_, charged)) => format!("{charged} of {detail}"),
             _ => detail,
@@ -121,32 +125,10 @@ impl JournalEntry {
 
     /// The player concerned; for a field, its owner at that time, and for a removed line, its author.
     pub fn player(&self) -> Option<PlayerName> {
-        match (&self.request.action, &self.outcome) {
-            (_, Ok(ActionOutcome::Field(_, owner))) => Some(*owner),
-            (_, Ok(ActionOutcome::LineRemoved(author))) => *author,
-            (Action::RemoveLine(_) | Action::Purge(_) | Action::SkipNumbers(_), _) => None,
-            (Action::Post(post), _) => post.channel.holder.player(),
-            (Action::Keyed(command), _) => command.wallet().map(|(player, _)| player),
-            (Action::Access(change), _) => change.player(),
-            (Action::Note(note), _) => note.player,
-            (Action::Change(player, _), _) => *player,
-            (
-                Action::Enrol(player, _)
-                | Action::Link(player, _)
-                | Action::LinkAt(player, ..)
-                | Action::RemoveLogins(player, _)
-                | Action::Unlink(player, _)
-                | Action::Close(player)
-                | Action::Own(player, _)
-                | Action::Lapse(player, _)
-                | Action::WithdrawPrices(player, _)
-                | Action::ForgetErrands(player, _)
-                | Action::Release(player, _),
-                _,
-            ) => Some(*player),
-            (Action::Bind(_, binding) | Action::Rebind(_, binding, _) | Action::Unbind(_, binding), _) => {
-                Some(binding.player)
-            }
+        match self.outcome {
+            Ok(ActionOutcome::Field(_, owner)) => Some(owner),
+            Ok(ActionOutcome::LineRemoved(author)) => author,
+            _ => self.request.action.declaration().player,
         }
     }
 }

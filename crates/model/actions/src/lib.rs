@@ -4,11 +4,13 @@
 //! under its key in the [journal], and any other has no further effect when it is repeated.
 
 mod access_change;
+mod declarations;
 pub mod journal;
 mod outcome;
 pub mod released;
 
 pub use access_change::{AccessChange, MAX_TERM_DAYS, PruneStep};
+pub use declarations::{Audit, Declaration, Payload, Senders};
 pub use outcome::{Acted, ActionOutcome, ActionRejection};
 pub use world::change::MAX_AMOUNT;
 pub use world::progress::MAX_BLOCKED;
@@ -22,10 +24,7 @@ use world::channel::{LineId, Post, Purge};
 use world::event::EventOrigin;
 use world::progress::Delivery;
 use world::rules::Mechanics;
-use world::{
-    Acorns, Bucket, Change, ChannelAddress, ChunkId, FeatureLevel, FieldId, LoginId, Millis, PlayerName, Progress,
-    WorldSeed,
-};
+use world::{Acorns, Bucket, Change, ChunkId, FieldId, LoginId, Millis, PlayerName, Progress, WorldSeed};
 
 /// The bucket of the access list.
 pub const ACCESS_BUCKET: Bucket = Bucket(0);
@@ -49,7 +48,7 @@ pub struct ActionRequest {
     pub reason: String,
 }
 
-/// A write that is not a player's command.
+/// A write that is not a player's command. Each variant has a row in [`Action::declaration`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Action {
     /// Changes a wallet or a field.
@@ -258,87 +257,16 @@ pub struct Link {
 impl Action {
     /// The bucket whose shard decides the action.
     pub fn bucket(&self, seed: WorldSeed) -> Bucket {
-        let of_player = |player| Bucket::of_player(seed, player);
-        match self {
-            Self::Keyed(
-                KeyedCommand::Grant(player, _) | KeyedCommand::Charge(player, _) | KeyedCommand::ChargeUpTo(player, _),
-            )
-            | Self::LinkAt(player, ..)
-            | Self::RemoveLogins(player, _)
-            | Self::Enrol(player, _)
-            | Self::Link(player, _)
-            | Self::Unlink(player, _)
-            | Self::Close(player)
-            | Self::Own(player, _)
-            | Self::Change(Some(player), _)
-            | Self::Note(Note { player: Some(player), .. }) => of_player(player),
-            Self::Keyed(KeyedCommand::Take(field, _) | KeyedCommand::Spoil(field, _)) => {
-                Bucket::of_chunk(seed, field.chunk())
-            }
-            Self::Release(_, chunk) | Self::Lapse(_, chunk) | Self::WithdrawPrices(_, chunk) => {
-                Bucket::of_chunk(seed, *chunk)
-            }
-            Self::Change(None, change) => change.second_holder().map_or(ACCESS_BUCKET, |holder| holder.bucket(seed)),
-            Self::Access(_) | Self::Note(Note { player: None, .. }) => ACCESS_BUCKET,
-            Self::Bind(id, _) | Self::Rebind(id, ..) | Self::Unbind(id, _) => id.bucket(),
-            Self::ForgetErrands(_, bucket) | Self::SkipNumbers(bucket) => *bucket,
-            Self::Purge(purge) => purge.channel.bucket(seed),
-            Self::Post(post) => post.channel.bucket(seed),
-            Self::RemoveLine(line) => line.channel.bucket(seed),
-        }
-    }
-
-    /// The channel that the action is about.
-    pub fn channel(&self) -> Option<&ChannelAddress> {
-        match self {
-            Self::Post(post) => Some(&post.channel),
-            Self::RemoveLine(line) => Some(&line.channel),
-            Self::Purge(purge) => Some(&purge.channel),
-            _ => None,
-        }
-    }
-
-    /// The chunk that must be in memory.
-    pub fn chunk(&self) -> Option<ChunkId> {
-        match self {
-            Self::Keyed(command) => command.field().map(FieldId::chunk),
-            Self::Release(_, chunk) | Self::Lapse(_, chunk) | Self::WithdrawPrices(_, chunk) => Some(*chunk),
-            Self::Change(None, change) => change.field.as_ref().map(|part| part.field.chunk()),
-            Self::Access(_)
-            | Self::Change(Some(_), _)
-            | Self::Note(_)
-            | Self::Enrol(..)
-            | Self::Link(..)
-            | Self::LinkAt(..)
-            | Self::RemoveLogins(..)
-            | Self::Unlink(..)
-            | Self::Bind(..)
-            | Self::Rebind(..)
-            | Self::Unbind(..)
-            | Self::Own(..)
-            | Self::ForgetErrands(..)
-            | Self::Post(_)
-            | Self::RemoveLine(_)
-            | Self::Purge(_)
-            | Self::SkipNumbers(_)
-            | Self::Close(_) => None,
-        }
+        self.declaration().target.bucket(seed)
     }
 
     /// The permission with which a service may ask for the action; `None` if no service may.
     pub fn permission(&self) -> Option<Permission> {
-        Some(match self {
-            Self::Keyed(KeyedCommand::Grant(..)) => Permission::Grant,
-            Self::Keyed(KeyedCommand::Charge(..) | KeyedCommand::ChargeUpTo(..)) => Permission::Charge,
-            Self::Keyed(KeyedCommand::Take(..)) => Permission::Take,
-            Self::Keyed(KeyedCommand::Spoil(..)) => Permission::Spoil,
-            Self::Change(..) | Self::Post(_) => Permission::Write,
-            Self::RemoveLine(_) => Permission::Ban,
-            Self::Access(change) => return change.permission(),
-            Self::Note(note) if note.verb == "find" => Permission::Show,
-            Self::Note(note) if note.verb == "export" => Permission::Export,
-            _ => return None,
-        })
+        match self.declaration().senders {
+            Senders::Services(permission) => Some(permission),
+            Senders::Delegates(permission) => permission,
+            Senders::Operators | Senders::Gateways | Senders::Cleanup | Senders::Owner => None,
+        }
     }
 
     /// The acorns that the action grants or charges, each amount with the permission that it takes.
@@ -355,40 +283,18 @@ impl Action {
         amounts.into_iter().filter(|(_, acorns)| *acorns > Acorns::ZERO).collect()
     }
 
-    /// The lowest feature level that has the action.
-    pub fn since(&self) -> FeatureLevel {
-        match self {
-            Self::Access(change) => change.since(),
-            Self::Keyed(KeyedCommand::ChargeUpTo(..))
-            | Self::LinkAt(..)
-            | Self::RemoveLogins(..)
-            | Self::Rebind(..) => FeatureLevel::FOURTH,
-            Self::Change(_, change) => change.since(),
-            Self::WithdrawPrices(..) => FeatureLevel::FIFTH,
-            Self::ForgetErrands(..) | Self::Post(_) | Self::RemoveLine(_) => FeatureLevel::SIXTH,
-            Self::Purge(_) | Self::SkipNumbers(_) => FeatureLevel::SEVENTH,
-            _ => FeatureLevel::THIRD,
-        }
-    }
-
-    /// The label in the audit log, and the arguments for people.
-    pub(crate) fn describe(&self) -> (&str, String) {
+    /// The arguments in the audit log, for people.
+    pub(crate) fn detail(&self) -> String {
         match *self {
-            Self::Keyed(command @ (KeyedCommand::Grant(_, acorns) | KeyedCommand::Charge(_, acorns))) => {
-                (command.verb(), format!("{acorns} acorns"))
-            }
-            Self::Keyed(command @ KeyedCommand::ChargeUpTo(_, acorns)) => {
-                (command.verb(), format!("up to {acorns} acorns"))
-            }
-            Self::Keyed(command @ (KeyedCommand::Take(field, _) | KeyedCommand::Spoil(field, _))) => {
-                (command.verb(), field.to_string())
-            }
-            Self::Access(change) => (change.verb(), change.detail()),
-            Self::Change(_, ref change) => ("change", change.describe()),
-            Self::Note(ref note) => (&note.verb, note.detail.clone()),
-            Self::Post(ref post) => ("post", post.channel.to_string()),
-            Self::RemoveLine(ref line) => ("remove-line", format!("line {} in {}", line.number, line.channel)),
-            _ => ("other", String::new()),
+            Self::Keyed(KeyedCommand::Grant(_, acorns) | KeyedCommand::Charge(_, acorns)) => format!("{acorns} acorns"),
+            Self::Keyed(KeyedCommand::ChargeUpTo(_, acorns)) => format!("up to {acorns} acorns"),
+            Self::Keyed(KeyedCommand::Take(field, _) | KeyedCommand::Spoil(field, _)) => field.to_string(),
+            Self::Access(change) => change.detail(),
+            Self::Change(_, ref change) => change.describe(),
+            Self::Note(ref note) => note.detail.clone(),
+            Self::Post(ref post) => post.channel.to_string(),
+            Self::RemoveLine(ref line) => format!("line {} in {}", line.number, line.channel),
+            _ => String::new(),
         }
     }
 
@@ -405,32 +311,13 @@ impl Action {
     }
 
     /// Whether the caller chooses the key.
-    pub(crate) fn is_keyed(&self) -> bool {
-        matches!(self, Self::Keyed(_) | Self::Change(..) | Self::Post(_))
+    pub fn is_keyed(&self) -> bool {
+        matches!(self.declaration().audit, Audit::Keyed(_))
     }
 
     /// Whether the journal records the action.
     pub fn is_audited(&self) -> bool {
-        match self {
-            Self::Access(change) => change.is_audited(),
-            Self::Keyed(_) | Self::Change(..) | Self::Note(_) | Self::Post(_) | Self::RemoveLine(_) => true,
-            Self::Enrol(..)
-            | Self::Link(..)
-            | Self::LinkAt(..)
-            | Self::RemoveLogins(..)
-            | Self::Unlink(..)
-            | Self::Bind(..)
-            | Self::Rebind(..)
-            | Self::Unbind(..)
-            | Self::Close(_)
-            | Self::Own(..)
-            | Self::Lapse(..)
-            | Self::WithdrawPrices(..)
-            | Self::ForgetErrands(..)
-            | Self::Purge(_)
-            | Self::SkipNumbers(_)
-            | Self::Release(..) => false,
-        }
+        self.declaration().audit != Audit::Skipped
     }
 }
 
@@ -469,13 +356,16 @@ impl ActionRequest {
         if let Err(invalid) = self.check() {
             return Some(invalid.to_string());
         }
-        match &self.action {
-            Action::Change(None, change) if change.only_field().is_none() && change.only_key().is_none() => {
+        let Declaration { player, payload, .. } = self.action.declaration();
+        match payload {
+            Payload::Change(change)
+                if player.is_none() && change.only_field().is_none() && change.only_key().is_none() =>
+            {
                 Some(InvalidChange::NoPlayer.to_string())
             }
-            Action::Change(_, change) => change.check().err().map(|invalid| invalid.to_string()),
-            Action::Post(post) => post.defect(),
-            _ => None,
+            Payload::Change(change) => change.check().err().map(|invalid| invalid.to_string()),
+            Payload::Post(post) => post.defect(),
+            Payload::Empty | Payload::Note(_) | Payload::Link(_) => None,
         }
     }
 
@@ -489,34 +379,15 @@ impl ActionRequest {
         }
         fits("reason", &self.reason, MAX_REASON)?;
         fits("actor's name", &self.actor.name, MAX_LABEL)?;
-        match &self.action {
-            Action::Keyed(command) => match command.wallet() {
-                Some((_, acorns)) if acorns == Acorns::ZERO || acorns > MAX_AMOUNT => {
-                    Err(InvalidAction::Amount(acorns))
-                }
-                Some(_) | None => Ok(()),
-            },
-            Action::Note(note) => fits("verb", &note.verb, MAX_LABEL).and(fits("note", &note.detail, MAX_REASON)),
-            Action::Enrol(_, link) | Action::Link(_, link) | Action::LinkAt(_, link, _) => {
-                fits("provider's name", &link.provider, MAX_LABEL)
-            }
-            Action::Access(_)
-            | Action::Change(..)
-            | Action::RemoveLogins(..)
-            | Action::Unlink(..)
-            | Action::Bind(..)
-            | Action::Rebind(..)
-            | Action::Unbind(..)
-            | Action::Close(_)
-            | Action::Own(..)
-            | Action::Lapse(..)
-            | Action::WithdrawPrices(..)
-            | Action::ForgetErrands(..)
-            | Action::Post(_)
-            | Action::RemoveLine(_)
-            | Action::Purge(_)
-            | Action::SkipNumbers(_)
-            | Action::Release(..) => Ok(()),
+        if let Action::Keyed(command) = self.action
+            && let Some((_, acorns)) = command.wallet().filter(|(_, it)| *it == Acorns::ZERO || *it > MAX_AMOUNT)
+        {
+            return Err(InvalidAction::Amount(acorns));
+        }
+        match self.action.declaration().payload {
+            Payload::Note(note) => fits("verb", &note.verb, MAX_LABEL).and(fits("note", &note.detail, MAX_REASON)),
+            Payload::Link(link) => fits("provider's name", &link.provider, MAX_LABEL),
+            Payload::Empty | Payload::Change(_) | Payload::Post(_) => Ok(()),
         }
     }
 }

@@ -24,7 +24,7 @@ pub fn entry(mut entry: JournalEntry, level: FeatureLevel) -> JournalEntry {
     if entry.since() <= level {
         return entry;
     }
-    if entry.request.action.since() <= FeatureLevel::THIRD {
+    if entry.request.action.declaration().since <= FeatureLevel::THIRD {
         return JournalEntry { outcome: entry.outcome.map(outcome), ..entry };
     }
 

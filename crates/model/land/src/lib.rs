@@ -31,7 +31,7 @@ mod totals;
 pub use formats::{IntentFormat, PageFormats, PhaseFormat};
 pub use land::actions::ActionEffects;
 pub use land::audit::{ChunkAudit, audit};
-pub use land::cache::{Readiness, Rows};
+pub use land::cache::Readiness;
 pub use land::reconcile::{
     Discrepancy, Forgotten, HighestNumbers, Reconciliation, UsedNumbers, WorldPart, chunks_in_trades,
     players_with_half_a_change, rebuild_estate_index, reconcile, rows_in_trades, settle_pending,

@@ -1,30 +1,19 @@
-//! The [`FeatureLevel`] of each command and outcome.
+//! The [`FeatureLevel`] of each outcome.
 //!
 //! Every format that is stored or sent has a *gate*, a function `since` that names the level it came with. Each gate
 //! names every variant, so a new variant does not compile until it has a level. The players' commands have their levels
-//! in the table of verbs (`command/verbs.rs`). The tests in `tools/formats` compare the formats with those that
+//! in their declarations (`command/declarations.rs`). The tests in `tools/formats` compare the formats with those that
 //! earlier levels wrote.
 
 use crate::rules::logic::HolderKind;
-use crate::{CallAnswer, Change, Command, Outcome, Rejection, Verb};
+use crate::{CallAnswer, Outcome, Rejection};
 
 pub use primitives::FeatureLevel;
 
-impl Command {
-    /// The feature level that the command came with.
-    pub fn since(&self) -> FeatureLevel {
-        match self {
-            Self::Build { at_most: Some(_), .. } | Self::Trade(_) => FeatureLevel::SECOND,
-            Self::Buy { version: Some(_), .. } => FeatureLevel::THIRD,
-            Self::Register => FeatureLevel::FIRST,
-            Self::Call(answer) if matches!(**answer, CallAnswer::Attempt(..)) => {
-                self.change().map(Change::since).into_iter().fold(FeatureLevel::FIFTH, Ord::max)
-            }
-            Self::Edit(_) | Self::Call(_) => self.change().map_or(FeatureLevel::FOURTH, Change::since),
-            Self::Post(_) | Self::ReportLine(_) => FeatureLevel::SIXTH,
-            // A command that is neither above nor in the table must not reach older programs.
-            _ => self.verb().map_or(FeatureLevel::NEWEST, Verb::since),
-        }
+impl CallAnswer {
+    pub(crate) fn since(&self) -> FeatureLevel {
+        let own = if matches!(self, Self::Attempt(..)) { FeatureLevel::FIFTH } else { FeatureLevel::FOURTH };
+        self.content().map_or(own, |(_, change)| change.since().max(own))
     }
 }
 

@@ -12,7 +12,8 @@
 //! | [`feature`] | feature levels: which release introduced each command and outcome |
 //! | [`terrain`] | the land's shape, from the world's seed alone |
 //! | [`rules`] | the rule book: characters, crops, buildings, limits; the optional mechanics |
-//! | [`command`], [`outcome`] | players' commands, with the table of verbs; their outcomes |
+//! | [`command`], [`outcome`] | the declarations of players' commands; their outcomes |
+//! | [`target`] | where a request goes, and the pages that it needs |
 //! | [`plots`] | the fields of one chunk, and their owners |
 //! | [`play`] | the rules: what each command checks and changes |
 //! | [`trade`] | offers to trade fields and acorns |
@@ -50,6 +51,7 @@ pub mod released;
 pub mod rules;
 pub mod shared;
 mod short_name;
+pub mod target;
 pub mod terrain;
 pub mod trade;
 pub mod zoom;
@@ -59,7 +61,7 @@ pub use boost::Boost;
 pub use bucket::Bucket;
 pub use change::{CallAnswer, Change, Changed, Edit, FieldPart, OtherPart};
 pub use channel::{ChannelAddress, ChannelHolder, ChannelId, ChannelName};
-pub use command::{Command, Deed, Verb};
+pub use command::{Command, CommandKind, Deed, Verb};
 pub use document::{CollectionName, Document, Holder};
 pub use event::{Cause, EventKind, WorldEvent};
 pub use feature::FeatureLevel;
@@ -78,6 +80,7 @@ pub use rejection::{EntryKind, Rejection};
 pub use rules::rankings::RankingName;
 pub use rules::{BuildingId, CharacterId, CropId, RuleBook, World};
 pub use shared::{DocumentKey, KeyHash, SharedId};
+pub use target::{PlayerPage, Target};
 pub use terrain::{Landscape, Terrain, TerrainMap, WorldSeed};
 pub use trade::{Bargain, Goods, Offer, Trade, TradeId, TradeState};
 pub use zoom::{Block, Zoom};

@@ -142,6 +142,16 @@ pub enum Bargain {
 }
 
 impl Bargain {
+    pub(crate) fn defect(&self) -> Option<String> {
+        // A few thousand such offers would not fit into the log.
+        if self.is_too_much() {
+            return Some(Odd::TooMuch.to_string());
+        }
+        // The other player's program could not show the amount. `apply` cannot check this, because its behaviour is released.
+        self.has_too_many_acorns()
+            .then(|| format!("each side of a trade may give at most {} acorns", Acorns::MAX_TRADED))
+    }
+
     /// An offer that stands for this long.
     pub fn offer(with: PlayerName, gives: Goods, wants: Goods, stands: Duration) -> Self {
         Self::Offer { with, gives, wants, for_ms: u64::try_from(stands.as_millis()).unwrap_or(u64::MAX) }

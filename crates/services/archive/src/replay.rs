@@ -230,7 +230,7 @@ impl Replay {
         let mut rows = Vec::new();
         for land in self.lands() {
             for errand in land.errands_after(None) {
-                rows.extend(land.rows_for_errand(&errand).into_iter().flatten());
+                rows.extend(land.rows_for_errand(&errand));
                 rows.push(LazyPage::Documents(errand.id.player));
             }
         }

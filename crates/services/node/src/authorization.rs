@@ -1,19 +1,19 @@
 //! What each kind of token may request. `docs/security.md` has the same as a table.
 
-use actions::{AccessChange, Action, BindingId, Role};
+use actions::{AccessChange, Action, Declaration, Role, Senders};
 use auth::{Gate, Permission, Subject, Verified};
 use client::Redaction;
 use std::time::Duration;
-use wire::accounts::{ActionCall, RecordQuery};
+use wire::client::ActionCall;
 use wire::client::FIRST_INTERNAL_ID;
 use wire::controls::ControlAsk;
 use wire::gateways::GatewaysAsk;
 use wire::history::{Audience, HistoryAsk, HistoryCall, HistoryQuery};
 use wire::processes::ProcessKind;
+use wire::records::{RecordDeclaration, RecordQuery};
 use wire::stream::{StreamAsk, Topic};
 use wire::vitals::VitalsAsk;
 use wire::{DirectoryAsk, Envelope, Query, Request, RequestBody, Ticket, UpgradeOrder};
-use world::document::{Reader, Selection};
 use world::{Cheer, EventKind, Millis, PlayerName};
 
 /// Checks that the holder of `token` may make this request, and names the actor of an action. The error is for people.
@@ -174,45 +174,27 @@ fn act(gate: &Gate, connection: &Verified, call: &mut ActionCall, now: Millis) -
         token => Some(gate.verify(&token, now).map_err(|error| error.to_string())?),
     };
     let (token, request) = (forwarded.as_ref().unwrap_or(connection), &mut call.request);
-    match (&token.subject, &request.action) {
-        // A gateway holds the players' key, so it can do for a player whatever the player can. It names the actor that it has authorized.
-        (
-            Subject::Gateway(_),
-            Action::Note(_) | Action::Access(AccessChange::Delete(_) | AccessChange::DeleteAfter(..)),
-        ) => return Ok(()),
-        (
-            Subject::Gateway(_),
-            Action::Enrol(..)
-            | Action::Link(..)
-            | Action::LinkAt(..)
-            | Action::RemoveLogins(..)
-            | Action::WithdrawPrices(..)
-            | Action::ForgetErrands(..)
-            | Action::Unlink(..)
-            | Action::Bind(..)
-            | Action::Rebind(..)
-            | Action::Unbind(..)
-            | Action::Access(
-                AccessChange::SignOut { .. }
-                | AccessChange::SignOutAndUnlink { .. }
-                | AccessChange::Unlinked(..)
-                | AccessChange::Deleted(_),
-            ),
-        ) => {}
-        (Subject::Gateway(_), Action::Close(player) | Action::Release(player, _))
-            if gate.standing(*player).status.is_deleted() => {}
-        (Subject::Player(name), Action::Access(AccessChange::Delete(player)))
-            if name == player && token.expires.is_none() => {}
-        (subject, Action::Own(player, _)) => {
-            play(subject, *player)?;
-            gate.check_player(*player).map_err(|error| error.to_string())?;
+    let action = &request.action;
+    let Declaration { player, senders, .. } = action.declaration();
+    let deletes = |player| *action == Action::Access(AccessChange::Delete(player));
+    match (&token.subject, senders, player) {
+        // The request keeps the actor that the gateway has named.
+        (Subject::Gateway(_), Senders::Delegates(_), _) => return Ok(()),
+        (Subject::Gateway(_), Senders::Gateways, _) => {}
+        (Subject::Gateway(_), Senders::Cleanup, Some(player)) if gate.standing(player).status.is_deleted() => {}
+        (Subject::Player(name), ..) if deletes(*name) && token.expires.is_none() => {}
+        (subject, Senders::Owner, Some(player)) => {
+            play(subject, player)?;
+            gate.check_player(player).map_err(|error| error.to_string())?;
         }
-        (subject, Action::Access(AccessChange::RevokeToken(_) | AccessChange::RevokeExpiring { .. })) => {
-            operator_only(subject, "revoke a single token")?;
+        _ if let Some(permission) = action.permission() => {
+            token.require(permission).and_then(|()| check_amounts(token, action))?;
         }
-        (subject, action) => match action.permission() {
-            Some(permission) => token.require(permission).and_then(|()| check_amounts(token, action))?,
-            None => operator_only(subject, "change the records of accounts")?,
+        (subject, ..) => match action {
+            Action::Access(AccessChange::RevokeToken(_) | AccessChange::RevokeExpiring { .. }) => {
+                operator_only(subject, "revoke a single token")?;
+            }
+            _ => operator_only(subject, "change the records of accounts")?,
         },
     }
     request.actor = token.actor();
@@ -270,57 +252,11 @@ fn read_history(token: &Verified, call: &mut HistoryCall) -> Result<(), String> 
 }
 
 fn read_record(token: &Verified, query: &RecordQuery) -> Result<(), String> {
-    let is_own = |player: PlayerName| token.subject == Subject::Player(player);
-    let may = |permission| token.require(permission).is_ok();
-    let moderates = || {
-        [
-            Permission::Export,
-            Permission::Unlink,
-            Permission::Ban,
-            Permission::Unban,
-            Permission::Revoke,
-            Permission::Delete,
-        ]
-        .into_iter()
-        .any(may)
-    };
-    match *query {
-        _ if matches!(token.subject, Subject::Gateway(_)) => Ok(()),
-        RecordQuery::Binding(BindingId::Name(_))
-        | RecordQuery::Documents(_, Reader::Public)
-        | RecordQuery::Lines(.., Reader::Public) => Ok(()),
-        RecordQuery::Documents(_, Reader::Player(player)) | RecordQuery::Lines(.., Reader::Player(player))
-            if is_own(player) =>
-        {
-            Ok(())
-        }
-        RecordQuery::Documents(Selection::Player(_) | Selection::Estate(..), _) if may(Permission::Export) => Ok(()),
-        RecordQuery::Lines(channel, ..) if channel.holder.player().is_some() && may(Permission::Export) => Ok(()),
-        RecordQuery::Documents(..)
-        | RecordQuery::Shared(_)
-        | RecordQuery::List(..)
-        | RecordQuery::Lines(..)
-        | RecordQuery::Channel(..) => token.require(Permission::Read),
-        RecordQuery::Binding(BindingId::Identity(_)) if may(Permission::Show) => Ok(()),
-        RecordQuery::Binding(BindingId::Identity(_) | BindingId::Request(_)) => token.require(Permission::Login),
-        RecordQuery::Player(player) if is_own(player) || may(Permission::Export) => Ok(()),
-        // The state includes the player's private documents.
-        RecordQuery::Player(_) => token.require(Permission::Show).and_then(|()| token.require(Permission::Read)),
-        RecordQuery::Standing(player) | RecordQuery::Profile(player) | RecordQuery::Progress(player)
-            if is_own(player) || moderates() =>
-        {
-            Ok(())
-        }
-        RecordQuery::Standing(_) | RecordQuery::Profile(_) | RecordQuery::Progress(_) => {
-            token.require(Permission::Show)
-        }
-        RecordQuery::Journal(_, filter)
-            if filter.redacted && filter.player.is_some_and(|it| is_own(it) || may(Permission::Export)) =>
-        {
-            Ok(())
-        }
-        RecordQuery::Journal(..) => token.require(Permission::Audit),
-    }
+    let RecordDeclaration { owner, needs, alternatives, .. } = query.declaration();
+    let is_exempt = matches!(token.subject, Subject::Gateway(_))
+        || owner.is_some_and(|owner| token.subject == Subject::Player(owner))
+        || alternatives.iter().any(|permission| token.require(*permission).is_ok());
+    if is_exempt { Ok(()) } else { needs.iter().try_for_each(|permission| token.require(*permission)) }
 }
 
 #[cfg(test)]

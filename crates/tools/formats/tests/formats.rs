@@ -12,7 +12,7 @@ use serde_reflection::{ContainerFormat, Format, Named, Samples, Tracer, TracerCo
 use shard::checkpoint::Head;
 use shard::{Batch, ClientRecord, Item};
 use std::collections::BTreeSet;
-use wire::{accounts, history};
+use wire::{accounts, history, records};
 use world::rules::logic;
 use world::{FeatureLevel, document};
 
@@ -155,8 +155,8 @@ fn lines() -> BTreeSet<String> {
         wire::Durability, wire::cheers::CheerMessage, wire::audit::AuditedLevel, wire::audit::Freshness,
         placement::KeyKind, placement::RotationStep, world::AccountStatus, world::access::AccessEntry, actions::Role,
         actions::KeyedCommand, actions::PruneStep, actions::AccessChange, actions::BindingId, actions::OwnAction, actions::Action, actions::ActionOutcome,
-        actions::ActionRejection, Result<actions::ActionOutcome, actions::ActionRejection>, accounts::RecordQuery,
-        accounts::RecordReply, accounts::FirstLogin, accounts::TokenAsk, accounts::TokenAnswer, accounts::AccessMessage,
+        actions::ActionRejection, Result<actions::ActionOutcome, actions::ActionRejection>, records::RecordQuery,
+        records::RecordReply, accounts::FirstLogin, accounts::TokenAsk, accounts::TokenAnswer, accounts::AccessMessage,
         world::Cause, world::EventKind, history::RankingPart, history::PageStart, history::Board, history::Period, history::Audience, history::HistoryQuery,
         history::HistoryFailure, history::HistoryReply, history::HistoryAsk, history::HistoryAnswer,
         wire::processes::ProcessKind, wire::processes::ProcessFault, wire::vitals::FailureDomain,

@@ -127,7 +127,7 @@ mod extended {
             self.slot = self.slot.next();
             let mut repeats = 0;
             for request in requests {
-                let lacking = |land: &Land| land.further_pages_for(request).find(|page| land.lacks_page(*page));
+                let lacking = |land: &Land| land.segments_for(request).find(|page| land.lacks_page(*page));
                 while let Some(wanted) = lacking(&self.land) {
                     self.load(wanted);
                 }

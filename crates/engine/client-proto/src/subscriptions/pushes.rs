@@ -7,7 +7,7 @@ use crate::packed_fields::PackedFields;
 use paxos::NodeId;
 use placement::ShardId;
 use std::collections::{BTreeMap, BTreeSet};
-use wire::accounts::RecordReply;
+use wire::records::RecordReply;
 use wire::stream::{Heartbeat, Position, Push, Topic, Update};
 use wire::{CheerCounts, Receipt, Reply};
 use world::Document;

@@ -5,7 +5,7 @@ use paxos::Slot;
 use placement::ShardId;
 use primitives::{Bucket, ChunkId, FeatureLevel, FieldId, PlayerName, WorldSeed};
 use wire::{Envelope, Ticket};
-use world::{ErrandId, OtherPart};
+use world::ErrandId;
 
 /// A slot in the log of some shard.
 pub type ShardSlot = (ShardId, Slot);
@@ -113,17 +113,6 @@ impl<'a> Input<'a> {
             | Self::Estates(_)
             | Self::EstateAcks(_) => None,
         }
-    }
-
-    /// The part of a key or another player that the input decides.
-    #[inline]
-    pub(super) fn other_part(self) -> Option<&'a OtherPart> {
-        if let Self::Write(envelope @ Envelope::Action(_)) = self
-            && let Some((None, change)) = envelope.change()
-        {
-            return change.other.as_deref();
-        }
-        if let Self::Errand(errand) = self { errand.chore.other_part() } else { None }
     }
 
     /// The field that a player's command or an errand changes.

@@ -1,14 +1,13 @@
 //! The game's checkpoint pages: restoring and writing them, loading and evicting them, and dividing them when shards split and merge.
 
 use super::{Game, Input};
-use actions::Action;
 use bytes::Bytes;
-use land::{Land, LazyPage, PageError, PageKey, Readiness, Rows};
+use land::{Land, LazyPage, PageError, PageKey, Readiness};
 use primitives::part::Size;
 use primitives::{Bucket, ChunkId, FeatureLevel, WorldSeed};
 use std::collections::BTreeSet;
 use wire::Envelope;
-use world::RuleBook;
+use world::{RuleBook, Target};
 
 /// The shard to which a page of the game belongs after a split.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -94,80 +93,58 @@ impl Game {
         chunks.map(LazyPage::Chunk).filter(|page| self.0.lacks_page(*page)).collect()
     }
 
-    /// Whether applying `input` may need a page that is not in memory.
+    /// Whether applying `input` may need a page that is not in memory. A false answer pins no chunk.
     #[inline]
     pub(crate) fn may_lack(&self, input: Input<'_>) -> bool {
         match (input, input.chunk()) {
             (Input::Write(Envelope::Action(_)), _) => true,
             (Input::Write(_), Some(chunk)) => self.is_evicted(chunk),
+            // The batch may bring rules under which the channel needs another page.
             (Input::Write(envelope), None) if envelope.channel().is_some() => true,
+            (Input::Errand(errand), _) if errand.chore.other_part().is_some() => true,
             (_, chunk) => {
                 chunk.is_some_and(|it| self.is_evicted(it))
-                    || self.missing_rows(self.rows_for(input)).next().is_some()
-                    || input.other_part().is_some()
+                    || self.rows_for(input, self.rules()).into_iter().any(|page| self.0.lacks_page(page))
             }
         }
     }
 
-    /// Like [`Game::missing`], for the pages that `inputs` need.
-    pub(crate) fn missing_to_apply<'a>(&self, inputs: impl Iterator<Item = Input<'a>>) -> BTreeSet<LazyPage> {
-        let mut missing = BTreeSet::new();
-        for input in inputs {
-            missing.extend(input.chunk().map(LazyPage::Chunk).filter(|page| self.0.lacks_page(*page)));
-            missing.extend(self.missing_rows(self.rows_for(input)));
-            if let Some(part) = input.other_part() {
-                missing.extend(Land::rows_for_part(part).filter(|page| self.0.lacks_page(*page)));
-            }
-            if let Input::Write(Envelope::Action(call)) = input {
-                missing.extend(self.0.further_pages_for(&call.request).filter(|page| self.0.lacks_page(*page)));
-            }
-        }
-        missing
+    /// The pages to load before `input` is applied under these `rules`. Its other pages are pinned until those have arrived.
+    pub(crate) fn missing_to_apply(&self, input: Input<'_>, rules: &RuleBook) -> impl Iterator<Item = LazyPage> {
+        let pages = input.chunk().map(LazyPage::Chunk).into_iter().chain(self.rows_for(input, rules));
+        pages.filter(|page| self.0.lacks_page(*page))
     }
 
-    /// The further pages that `inputs` need for channels, if these `rules` are in force when they are applied.
-    pub(crate) fn missing_for_channels<'a>(
-        &self,
-        inputs: impl Iterator<Item = Input<'a>>,
-        rules: &RuleBook,
-    ) -> Vec<LazyPage> {
-        let logic = &rules.mechanics.logic;
-        let mut pages = Vec::new();
-        for input in inputs.take_while(|_| !logic.channels.is_empty()) {
-            let Input::Write(envelope) = input else { continue };
-            if let Some(channel) = envelope.channel() {
-                pages.extend(self.0.pages_for_channel(channel, logic));
-            } else if let Envelope::Action(call) = envelope
-                && let Action::Close(player) = call.request.action
-            {
-                pages.extend(self.0.pages_for_channels_on(player, logic));
-            }
-        }
-
-        pages.retain(|page| self.0.lacks_page(*page));
-        pages
+    /// The pages to load before a query with this `target` is answered.
+    pub(super) fn missing_at(&self, target: Target<'_>) -> BTreeSet<LazyPage> {
+        let pages = self.0.pages_for(target, &self.rules().mechanics.logic);
+        pages.into_iter().filter(|page| self.0.lacks_page(*page)).collect()
     }
 
-    pub(super) fn missing_rows(&self, rows: Rows) -> impl Iterator<Item = LazyPage> {
-        rows.into_iter().flatten().filter(|page| self.0.lacks_page(*page))
-    }
-
-    fn rows_for(&self, input: Input<'_>) -> Rows {
+    /// The pages that `input` needs besides the chunk of an errand or a backfill.
+    fn rows_for(&self, input: Input<'_>, rules: &RuleBook) -> Vec<LazyPage> {
+        let pages_for = |target| self.0.pages_for(target, &rules.mechanics.logic);
         match input {
-            Input::Write(Envelope::Command(ticket, command)) => Land::rows_for_command(&ticket.player, command),
-            Input::Write(Envelope::Guarded(ticket, command, _)) => Land::rows_for_command(&ticket.player, command),
-            Input::Write(Envelope::Action(call)) => Land::rows_for_action(&call.request.action),
-            Input::Errand(errand) => self.0.rows_for_errand(errand),
-            Input::Report(report, _) => Land::rows_for_report(report),
-            Input::Write(Envelope::Cheer(_))
-            | Input::Payment(_)
+            Input::Write(envelope) => {
+                let mut pages = pages_for(envelope.target());
+                if let Envelope::Action(call) = envelope {
+                    pages.extend(self.0.segments_for(&call.request));
+                }
+                pages
+            }
+            Input::Errand(errand) => {
+                let documents = errand.chore.other_part().map(Target::Part).into_iter().flat_map(pages_for);
+                self.0.rows_for_errand(errand).chain(documents).collect()
+            }
+            Input::Report(report, _) => Land::row_for_report(report).into_iter().collect(),
+            Input::Payment(_)
             | Input::PaymentAck(..)
             | Input::Abort(_)
             | Input::Estate(_)
             | Input::EstateAck(_)
             | Input::Backfill(_)
             | Input::Estates(_)
-            | Input::EstateAcks(_) => [None; 2],
+            | Input::EstateAcks(_) => Vec::new(),
         }
     }
 

@@ -5,10 +5,10 @@ use land::LazyPage;
 use paxos::Slot;
 use primitives::{AccessList, Bucket, ChunkId, FieldId, Millis, PlayerName, WorldSeed};
 use std::collections::BTreeSet;
-use wire::accounts::{RecordQuery, RecordReply};
+use wire::records::{RecordQuery, RecordReply};
 use wire::{Holdings, Query, Reply};
 use world::document::Selection;
-use world::{Document, Holder, Zoom};
+use world::{Document, Holder, PlayerPage, Target, Zoom};
 
 /// Whether a shard that `holds` these buckets can answer `query`. For a rectangle or a player's land, each shard answers for its part.
 pub fn is_local(query: &Query, seed: WorldSeed, holds: impl Fn(Bucket) -> bool) -> bool {
@@ -62,8 +62,8 @@ impl Game {
                 None => self.missing(rect.chunks()),
             },
             Query::Census(block) if block.zoom() < Zoom::CHUNKS => self.missing(block.chunks()),
-            Query::Trades(player) => self.missing_rows([Some(LazyPage::Activity(*player)), None]).collect(),
-            Query::Record(query) => self.missing_for_record(query),
+            Query::Trades(player) => self.missing_at(Target::Player(*player, &[PlayerPage::Activity])),
+            Query::Record(query) => self.missing_at(query.declaration().target),
             Query::Player(_)
             | Query::Purse(..)
             | Query::Holdings(_)
@@ -72,30 +72,6 @@ impl Game {
             | Query::Census(_)
             | Query::Account(_) => BTreeSet::new(),
         }
-    }
-
-    fn missing_for_record(&self, query: &RecordQuery) -> BTreeSet<LazyPage> {
-        let pages = match *query {
-            RecordQuery::Player(player) => [LazyPage::Activity(player), LazyPage::Documents(player)].map(Some),
-            RecordQuery::Documents(Selection::One(holder, name), _) => {
-                [Some(LazyPage::of_document(holder, name)), None]
-            }
-            RecordQuery::Documents(Selection::Player(player), _) => [Some(LazyPage::Documents(player)), None],
-            RecordQuery::Documents(Selection::Estate(_, chunk), _) => [Some(LazyPage::Chunk(chunk)), None],
-            RecordQuery::Shared(id) => [Some(LazyPage::Shared(id)), None],
-            RecordQuery::Lines(channel, ..) => {
-                let pages = self.0.pages_for_channel(&channel, &self.rules().mechanics.logic);
-                return pages.filter(|page| self.0.lacks_page(*page)).collect();
-            }
-            RecordQuery::Standing(_)
-            | RecordQuery::Profile(_)
-            | RecordQuery::Binding(_)
-            | RecordQuery::Journal(..)
-            | RecordQuery::List(..)
-            | RecordQuery::Channel(..)
-            | RecordQuery::Progress(_) => [None; 2],
-        };
-        self.missing_rows(pages).collect()
     }
 
     /// Answers `query` at log time `now`, for the chunks that this shard `holds`, whose range ends with `last`. `changed` is as for

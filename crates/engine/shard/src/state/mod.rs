@@ -172,17 +172,13 @@ impl State {
         let Some(game) = self.game().filter(|game| inputs().any(|input| game.may_lack(input))) else {
             return BTreeSet::new();
         };
-        let mut missing = game.missing_to_apply(inputs());
 
         // The batch itself may bring the rules under which its later items are applied.
         let adopted =
             batch.items.iter().filter_map(|item| if let Item::Rules(rules) = item { Some(&**rules) } else { None });
-        for rules in std::iter::once(game.rules()).chain(adopted) {
-            missing.extend(game.missing_for_channels(inputs(), rules));
-        }
-
-        missing.retain(|page| self.holds_page(*page));
-        missing
+        let missing_under = |rules| inputs().flat_map(move |input| game.missing_to_apply(input, rules));
+        let missing = std::iter::once(game.rules()).chain(adopted).flat_map(missing_under);
+        missing.filter(|page| self.holds_page(*page)).collect()
     }
 
     /// A row that a split has moved must not enter this shard's cache, where it would be stale after a merge.

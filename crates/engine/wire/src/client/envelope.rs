@@ -1,14 +1,14 @@
 //! The envelope of every write. It says where the write goes and what it needs, so that the engine need not know what it is.
 
 use crate::AnswerBody;
-use crate::accounts::ActionCall;
 use actions::{Action, ActionRejection, ActionRequest};
 use serde::{Deserialize, Serialize};
 use std::fmt;
+use world::command::Sender;
 use world::rules::logic::Verdict;
 use world::{
     Bucket, CallAnswer, Change, ChannelAddress, Cheer, ChunkId, Command, DocumentKey, FeatureLevel, Holder, Millis,
-    Outcome, PlayerName, WorldSeed,
+    Outcome, PlayerName, Target, WorldSeed,
 };
 
 /// Identifies one SDK instance, not a player: 128 random bits.
@@ -48,6 +48,24 @@ impl Ticket {
     pub const PROBE_DEADLINE: Millis = Millis(32_503_680_000_000);
 }
 
+/// An action on its way to a shard's leader.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ActionCall {
+    /// The action.
+    pub request: ActionRequest,
+    /// The token of the caller for whom a gateway forwards the action; empty if the connection's own token counts. A gateway has no
+    /// right to grant or to ban, so the leader's node verifies this token itself.
+    #[serde(with = "serde_bytes")]
+    pub token: Vec<u8>,
+}
+
+impl ActionCall {
+    /// Whether this is an operator's or a service's change of the access list.
+    pub fn is_moderation(&self) -> bool {
+        matches!(self.request.action, Action::Access(_)) && self.request.action.is_audited()
+    }
+}
+
 /// A write, from the client to the log. The variants differ in why a retry takes effect only once.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Envelope {
@@ -84,7 +102,7 @@ impl Envelope {
         if let Self::Command(ticket, _) | Self::Guarded(ticket, ..) = self { Some(ticket) } else { None }
     }
 
-    /// The same, for the client that numbers and dates the write.
+    /// The ticket, for the client that numbers and dates the write.
     #[inline]
     pub fn ticket_mut(&mut self) -> Option<&mut Ticket> {
         if let Self::Command(ticket, _) | Self::Guarded(ticket, ..) = self { Some(ticket) } else { None }
@@ -124,7 +142,7 @@ impl Envelope {
     /// The channel that the write is about.
     #[inline]
     pub fn channel(&self) -> Option<&ChannelAddress> {
-        if let Self::Action(call) = self { call.request.action.channel() } else { self.command()?.channel() }
+        self.target().channel()
     }
 
     /// The key whose documents or channel the write changes, and its bucket.
@@ -139,11 +157,9 @@ impl Envelope {
     /// The size of the JSON values in the write. Everything else in a write is small.
     #[inline]
     pub fn payload_bytes(&self) -> usize {
-        match (self, self.command()) {
-            (_, Some(Command::Call(answer))) => answer.bytes(),
-            (_, Some(Command::Post(post))) => post.value.bytes(),
-            (Self::Action(call), _) if let Action::Post(post) = &call.request.action => post.value.bytes(),
-            _ => self.change().map_or(0, |(_, change)| change.bytes()),
+        match self {
+            Self::Action(call) => call.request.action.declaration().payload.bytes(),
+            Self::Command(..) | Self::Guarded(..) | Self::Cheer(_) => self.command().map_or(0, Command::payload_bytes),
         }
     }
 
@@ -156,7 +172,7 @@ impl Envelope {
 
     /// Whether the write speaks for the game server, which only a gateway has heard.
     pub fn needs_gateway(&self) -> bool {
-        matches!(self, Self::Guarded(..) | Self::Command(_, Command::Call(_)))
+        matches!(self, Self::Guarded(..)) || self.command().is_some_and(|command| command.sender() == Sender::Gateway)
     }
 
     /// Whether this is a keyed action that `answer` rejects without using up its key.
@@ -177,28 +193,27 @@ impl Envelope {
         matches!(self.command(), Some(Command::Call(answer)) if **answer == CallAnswer::Missing)
     }
 
+    /// Where the write goes, and what must be in memory when it is applied.
+    #[inline]
+    pub fn target(&self) -> Target<'_> {
+        match self {
+            Self::Command(ticket, command) => command.target(&ticket.player),
+            Self::Guarded(ticket, command, _) => command.target(&ticket.player),
+            Self::Action(call) => call.request.action.declaration().target,
+            Self::Cheer(cheer) => Target::Chunk(cheer.field.chunk()),
+        }
+    }
+
     /// The bucket whose shard decides the write.
     #[inline]
     pub fn bucket(&self, seed: WorldSeed) -> Bucket {
-        match self {
-            Self::Command(ticket, _) | Self::Guarded(ticket, ..) => match self.chunk() {
-                Some(chunk) => Bucket::of_chunk(seed, chunk),
-                None => self.channel().map_or_else(|| Bucket::of_player(seed, &ticket.player), |it| it.bucket(seed)),
-            },
-            Self::Action(call) => call.request.action.bucket(seed),
-            Self::Cheer(cheer) => Bucket::of_chunk(seed, cheer.field.chunk()),
-        }
+        self.target().bucket(seed)
     }
 
     /// The chunk that must be in memory when the write is applied.
     #[inline]
     pub fn chunk(&self) -> Option<ChunkId> {
-        match self {
-            Self::Command(_, command) => command.chunk(),
-            Self::Guarded(_, command, _) => command.chunk(),
-            Self::Action(call) => call.request.action.chunk(),
-            Self::Cheer(cheer) => Some(cheer.field.chunk()),
-        }
+        self.target().chunk()
     }
 
     /// Whether only the shard's leader accepts the write.
@@ -219,7 +234,7 @@ impl Envelope {
         match self {
             Self::Command(_, command) => command.since(),
             Self::Guarded(..) => FeatureLevel::FOURTH,
-            Self::Action(call) => call.request.action.since(),
+            Self::Action(call) => call.request.action.declaration().since,
             Self::Cheer(_) => FeatureLevel::THIRD,
         }
     }
@@ -243,15 +258,15 @@ impl Envelope {
 
     /// The labels of players' writes in metrics.
     pub fn labels() -> impl Iterator<Item = &'static str> {
-        std::iter::once("cheer").chain(Command::labels())
+        std::iter::once("cheer").chain(Command::words())
     }
 
-    /// The write's index in [`Envelope::labels`]; `None` for an action.
-    pub fn label(&self) -> Option<usize> {
+    /// The write's label in metrics; `None` for an action.
+    pub fn label(&self) -> Option<&'static str> {
         match self {
-            Self::Command(..) | Self::Guarded(..) => Some(1 + self.command()?.label()),
+            Self::Command(..) | Self::Guarded(..) => self.command().map(Command::word),
             Self::Action(_) => None,
-            Self::Cheer(_) => Some(0),
+            Self::Cheer(_) => Some("cheer"),
         }
     }
 }

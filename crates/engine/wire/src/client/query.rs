@@ -1,7 +1,7 @@
 //! Queries to a shard, and their replies.
 
-use crate::accounts::{RecordQuery, RecordReply};
 use crate::field_rows::Rows;
+use crate::records::{RecordQuery, RecordReply};
 use crate::{Holdings, field_rows};
 use intershard::Due;
 use paxos::Slot;

@@ -1,7 +1,7 @@
 //! Answers for the clients of earlier feature levels.
 
-use crate::accounts::RecordReply;
 use crate::history::{HistoryAnswer, HistoryFailure, HistoryQuery, HistoryReply};
+use crate::records::RecordReply;
 use crate::splits::SplitState;
 use crate::{Answer, AnswerBody, CheerCounts, DirectoryAnswer, PlacementReport, Refusal, Reply};
 use placement::directory::{Move, Reason};

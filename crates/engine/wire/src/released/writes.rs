@@ -2,7 +2,7 @@
 //! needs no new one.
 #![expect(missing_docs, reason = "the model's types describe the fields")]
 
-use crate::accounts::ActionCall;
+use crate::client::ActionCall;
 use crate::{ClientId, Envelope, RequestBody, RequestNo, Ticket, codec};
 use actions::ActionRequest;
 use bytes::Bytes;

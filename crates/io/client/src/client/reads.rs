@@ -15,7 +15,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout};
-use wire::accounts::{RecordQuery, RecordReply};
+use wire::records::{RecordQuery, RecordReply};
 use wire::{AnswerBody, CheerCounts, Holdings, Level, Query, Receipt, Reply, RequestBody, ShardSetDigest, Sla};
 use world::document::Reader;
 use world::rules::channels::ChannelAccess;

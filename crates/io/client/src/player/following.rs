@@ -9,7 +9,7 @@ use std::cmp::Ordering;
 use std::time::Duration;
 use tokio::sync::watch;
 use wire::Receipt;
-use wire::accounts::{RecordQuery, RecordReply};
+use wire::records::{RecordQuery, RecordReply};
 use world::{Document, Estate, PlayerState, PlayerView, Trade};
 
 /// The pause after a failed read doubles from the first to the second, so that followers ask an overloaded shard less often.

@@ -3,7 +3,7 @@
 use super::{Player, mismatched_answer};
 use crate::error::Error;
 use actions::{Action, ActionOutcome, OwnAction};
-use wire::accounts::{RecordQuery, RecordReply};
+use wire::records::{RecordQuery, RecordReply};
 use world::{Acorns, DailyOrder, FirstOrder, PlayerName, Progress};
 
 /// A player's progress, by the rules in force and the cluster's clock.

@@ -4,10 +4,10 @@ use super::Service;
 use crate::error::Error;
 use crate::player::mismatched_answer;
 use actions::journal::{EntryId, JournalEntry, JournalFilter, MAX_PAGE};
-use actions::{Action, ActionRequest, Note};
+use actions::{ActionRequest, Note};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use std::collections::BTreeMap;
-use wire::accounts::{RecordQuery, RecordReply};
+use wire::records::{RecordQuery, RecordReply};
 use world::{Bucket, Millis, PlayerName, TokenId};
 
 /// How many shards are asked at a time.
@@ -67,8 +67,7 @@ impl From<JournalEntry> for AuditEntry {
     fn from(entry: JournalEntry) -> Self {
         let Note { verb, detail, player } = entry.note();
         let JournalEntry { id, request: ActionRequest { action, key, actor, reason }, outcome } = entry;
-        let key = Some(key)
-            .filter(|key| !key.is_empty() && matches!(action, Action::Keyed(_) | Action::Change(..) | Action::Post(_)));
+        let key = Some(key).filter(|key| !key.is_empty() && action.is_keyed());
         let (role, rejected) = (actor.role.word(), outcome.err().map(actions::ActionRejection::reason));
         Self {
             id,

@@ -10,7 +10,7 @@ use actions::journal::{JournalFilter, MAX_PAGE};
 use actions::{Action, Link, Note};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use std::collections::BTreeSet;
-use wire::accounts::{RecordQuery, RecordReply};
+use wire::records::{RecordQuery, RecordReply};
 use world::channel::{ChannelAddress, ChannelHolder, ChannelKind, Line};
 use world::document::{Reader, Selection};
 use world::grid::CHUNK;

@@ -21,7 +21,9 @@ use auth::SignedToken;
 use client_proto::{Read, Success};
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
-use wire::accounts::{ActionCall, FirstLogin, Issued, RecordQuery, RecordReply, TokenAsk};
+use wire::accounts::{FirstLogin, Issued, TokenAsk};
+use wire::client::ActionCall;
+use wire::records::{RecordQuery, RecordReply};
 use wire::{Envelope, Receipt};
 use world::{AccountStatus, Acorns, FieldId, FieldView, PlayerName, PlayerView, Standing, TokenId};
 

@@ -58,13 +58,10 @@ impl Land {
         self.player(&name).ok_or(missing(name))
     }
 
-    /// Every replica must draw the same number, so its randomness comes from the client's id and the time.
-    pub(super) fn draw_birth(&self, Asker(client, number): Asker, now: Millis) -> Option<Birth> {
-        (self.level >= FeatureLevel::THIRD)
-            .then(|| Birth(xxh3_64_with_seed(&client.to_le_bytes(), now.0 ^ number.rotate_right(16))))
-    }
-
-    pub(super) fn register(&mut self, player: &PlayerName, birth: Option<Birth>) -> Outcome {
+    pub(super) fn register(&mut self, player: &PlayerName, Asker(client, number): Asker, now: Millis) -> Outcome {
+        // Every replica must draw the same number, so its randomness comes from the client's id and the time.
+        let birth = (self.level >= FeatureLevel::THIRD)
+            .then(|| Birth(xxh3_64_with_seed(&client.to_le_bytes(), now.0 ^ number.rotate_right(16))));
         let grant = self.rules.starting_acorns;
         let new = !self.is_deleted(player) && self.account(player).is_none();
         if new {
@@ -79,7 +76,7 @@ impl Land {
     /// Registers a player together with the identity. So a retry, however late, finds its own account, and never a stranger's.
     pub(super) fn enrol(&mut self, now: Millis, player: PlayerName, link: &Link, key: &str) -> ActionResult {
         if self.account(&player).is_none() && !self.is_deleted(&player) {
-            self.register(&player, self.draw_birth(Asker(xxh3_128(key.as_bytes()), 0), now));
+            self.register(&player, Asker(xxh3_128(key.as_bytes()), 0), now);
             self.link(player, link)?;
         }
         let is_ours = !self.is_deleted(&player) && self.links(&player).iter().any(|known| known.id == link.id);

@@ -1,7 +1,6 @@
 //! Applies [actions]: deduplicates the audited ones, and holds the rules of keyed commands.
 
 use super::Land;
-use super::accounts::forgotten_buckets;
 use crate::page::LazyPage;
 use crate::parts::expiry::Sweep;
 use actions::journal::{JournalEntry, JournalFilter};
@@ -25,7 +24,7 @@ pub struct ActionEffects {
 }
 
 impl Land {
-    /// Applies an action at log time `now`. Its chunk, its [rows](Land::rows_for_action) and its [further pages](Land::further_pages_for) must be in memory.
+    /// Applies an action at log time `now`. Its [pages](Land::pages_for) and its [segments](Land::segments_for) must be in memory.
     pub fn act(&mut self, now: Millis, request: &ActionRequest) -> (Acted, ActionEffects) {
         match request.action {
             // An event with an origin was caused by a service or an operator.
@@ -36,16 +35,10 @@ impl Land {
         }
     }
 
-    /// The pages that an action needs beside its chunk and its [rows](Land::rows_for_action): the segments of the journal that may hold an
-    /// earlier request with this key, of which a new key almost never has any, or the histories that the action forgets.
-    pub fn further_pages_for(&self, request: &ActionRequest) -> impl Iterator<Item = LazyPage> {
+    /// The segments of the journal that may hold an earlier request with this key. A new key almost never has any.
+    pub fn segments_for(&self, request: &ActionRequest) -> impl Iterator<Item = LazyPage> {
         let segments = || self.parts.journal.segments_of(request.action.bucket(self.seed), request);
-        let segments = request.action.is_audited().then(segments).into_iter().flatten().map(LazyPage::Journal);
-
-        let forgotten =
-            if let Action::ForgetErrands(player, first) = request.action { Some((player, first)) } else { None };
-        let histories = |(player, first)| forgotten_buckets(first).map(move |bucket| LazyPage::History(bucket, player));
-        segments.chain(forgotten.into_iter().flat_map(histories))
+        request.action.is_audited().then(segments).into_iter().flatten().map(LazyPage::Journal)
     }
 
     fn apply_action(&mut self, now: Millis, request: &ActionRequest) -> (Acted, ActionEffects) {

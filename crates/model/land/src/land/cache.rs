@@ -2,14 +2,12 @@
 
 use super::Land;
 use super::Parts;
+use super::accounts::forgotten_buckets;
+use super::channels::{channels_on, list_of_readers};
 use crate::page::{LazyPage, PageError, PageKey};
-use actions::Action;
 use intershard::{Errand, Report, Site};
-use world::ChunkId;
-use world::{Command, OtherPart, Outcome, PlayerName};
-
-/// The rows of paged tables that an input needs.
-pub type Rows = [Option<LazyPage>; 2];
+use world::rules::logic::GameLogic;
+use world::{ChannelAddress, ChunkId, Outcome, PlayerPage, Target};
 
 /// Whether a chunk can be read and changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -128,61 +126,47 @@ impl Land {
     }
 }
 
-/// Rows are loaded before a whole batch is applied, so they must follow from the input alone. Only those of
-/// [channels](Land::pages_for_channel) also depend on the rules.
+/// Pages are loaded before a whole batch is applied, so they must follow from the input and the rules alone.
 impl Land {
-    /// The rows for [`Land::apply`].
-    #[inline]
-    pub fn rows_for_command(player: &PlayerName, command: &Command) -> Rows {
-        if command.chunk().is_some() || command.channel().is_some() || matches!(command, Command::Register) {
-            return [None; 2];
-        }
-        [Some(LazyPage::Activity(*player)), command.change().map(|_| LazyPage::Documents(*player))]
-    }
-
-    /// The rows for [`Land::act`].
-    pub fn rows_for_action(action: &Action) -> Rows {
-        match *action {
-            Action::Change(Some(player), _) | Action::Close(player) => {
-                [Some(LazyPage::Activity(player)), Some(LazyPage::Documents(player))]
+    /// The pages for a request with this `target`, if the rules then have this `logic`.
+    pub fn pages_for(&self, target: Target<'_>, logic: &GameLogic) -> Vec<LazyPage> {
+        let lines = |channel: ChannelAddress| LazyPage::Lines(channel.id(self.seed));
+        match target {
+            Target::Player(player, wanted) => {
+                let mut pages = Vec::new();
+                for page in wanted {
+                    match page {
+                        PlayerPage::Activity => pages.push(LazyPage::Activity(player)),
+                        PlayerPage::Documents => pages.push(LazyPage::Documents(player)),
+                        PlayerPage::Channels => pages.extend(channels_on(player, logic).map(lines)),
+                    }
+                }
+                pages
             }
-            Action::Own(player, _) | Action::RemoveLogins(player, _) => [Some(LazyPage::Activity(player)), None],
-            Action::Change(None, _)
-            | Action::Keyed(_)
-            | Action::Access(_)
-            | Action::Note(_)
-            | Action::Enrol(..)
-            | Action::Link(..)
-            | Action::LinkAt(..)
-            | Action::Unlink(..)
-            | Action::Bind(..)
-            | Action::Rebind(..)
-            | Action::Unbind(..)
-            | Action::Release(..)
-            | Action::WithdrawPrices(..)
-            | Action::ForgetErrands(..)
-            | Action::Post(_)
-            | Action::RemoveLine(_)
-            | Action::Purge(_)
-            | Action::SkipNumbers(_)
-            | Action::Lapse(..) => [None; 2],
+            Target::Chunk(chunk) => vec![LazyPage::Chunk(chunk)],
+            Target::Channel(channel) => {
+                std::iter::once(lines(*channel)).chain(list_of_readers(channel, logic).map(LazyPage::Shared)).collect()
+            }
+            Target::Shared(id) => vec![LazyPage::Shared(id)],
+            Target::Part(part) => {
+                part.documents.iter().map(|edit| LazyPage::of_document(part.holder, edit.collection)).collect()
+            }
+            Target::ReceivedErrands(player, first) => {
+                forgotten_buckets(first).map(|bucket| LazyPage::History(bucket, player)).collect()
+            }
+            Target::Bucket(_) => Vec::new(),
         }
     }
 
     /// The rows for [`Land::run`].
-    pub fn rows_for_errand(&self, errand: &Errand) -> Rows {
+    pub fn rows_for_errand(&self, errand: &Errand) -> impl Iterator<Item = LazyPage> + use<> {
         let site = errand.chore.site();
         let activity = if let Site::Home(player) = site { Some(LazyPage::Activity(player)) } else { None };
-        [Some(LazyPage::History(site.bucket(self.seed), errand.id.player)), activity]
+        std::iter::once(LazyPage::History(site.bucket(self.seed), errand.id.player)).chain(activity)
     }
 
-    /// The further rows for an errand or an action that decides this part.
-    pub fn rows_for_part(part: &OtherPart) -> impl Iterator<Item = LazyPage> {
-        part.documents.iter().map(|edit| LazyPage::of_document(part.holder, edit.collection))
-    }
-
-    /// The rows for [`Land::conclude`]. An activity that waits for a report is never evicted.
-    pub fn rows_for_report(report: &Report) -> Rows {
-        [matches!(report.outcome, Outcome::Changed(_)).then_some(LazyPage::Documents(report.id.player)), None]
+    /// The row for [`Land::conclude`]. An activity that waits for a report is never evicted.
+    pub fn row_for_report(report: &Report) -> Option<LazyPage> {
+        matches!(report.outcome, Outcome::Changed(_)).then_some(LazyPage::Documents(report.id.player))
     }
 }

@@ -16,7 +16,7 @@ use world::channel::{
 use world::document::Reader;
 use world::rules::channels::{ChannelAccess, ChannelRules};
 use world::rules::logic::{Access, GameLogic};
-use world::{Document, EventKind, FeatureLevel, Millis, PlayerName, Rejection, WorldEvent};
+use world::{Document, EventKind, FeatureLevel, Millis, PlayerName, Rejection, SharedId, Target, WorldEvent};
 
 /// A channel's numbers continue this many bits above the [floor of versions](Land::skip_versions), and stay below 2^53.
 const FLOOR_SHIFT: u32 = 20;
@@ -24,26 +24,7 @@ const FLOOR_SHIFT: u32 = 20;
 /// Says whether a player is deleted. The shard of a channel does not know; the node's access list does.
 pub type IsDeleted<'a> = &'a dyn Fn(PlayerName) -> bool;
 
-/// The pages concerned.
-impl Land {
-    /// The pages for an operation on a channel, if the rules then have this `logic`.
-    pub fn pages_for_channel(
-        &self,
-        channel: &ChannelAddress,
-        logic: &GameLogic,
-    ) -> impl Iterator<Item = LazyPage> + use<> {
-        let collection = logic.channel(channel.name).and_then(|rules| rules.readers);
-        let readers = channel.holder.key().zip(collection).map(|(key, name)| LazyPage::of_document(key.into(), name));
-        std::iter::once(LazyPage::Lines(channel.id(self.seed))).chain(readers)
-    }
-
-    /// The same for all channels on a player, which a deletion erases.
-    pub fn pages_for_channels_on(&self, player: PlayerName, logic: &GameLogic) -> Vec<LazyPage> {
-        channels_on(player, logic).map(|channel| LazyPage::Lines(channel.id(self.seed))).collect()
-    }
-}
-
-/// Writes. Their [pages](Land::pages_for_channel) must be in memory.
+/// Writes. Their [pages](Land::pages_for) must be in memory.
 impl Land {
     /// Appends the line of a player, or with `None` of a service.
     pub(super) fn post(&mut self, now: Millis, player: Option<PlayerName>, post: &Post) -> Result<Stamp, Rejection> {
@@ -127,7 +108,7 @@ impl Land {
 
 /// Reads.
 impl Land {
-    /// What `reader` lacks of a channel after line `after`. Its [pages](Land::pages_for_channel) must be in memory.
+    /// What `reader` lacks of a channel after line `after`. Its [pages](Land::pages_for) must be in memory.
     pub fn read_lines(
         &self,
         now: Millis,
@@ -166,7 +147,7 @@ impl Land {
         };
 
         let chunk = channel.holder.chunk().filter(|_| rules.read == ChannelAccess::Landowners);
-        let pages = self.pages_for_channel(channel, logic).chain(chunk.map(LazyPage::Chunk));
+        let pages = self.pages_for(Target::Channel(channel), logic).into_iter().chain(chunk.map(LazyPage::Chunk));
         let missing: Vec<LazyPage> = pages.filter(|page| self.lacks_page(*page)).collect();
         if !missing.is_empty() {
             return Err(missing);
@@ -270,7 +251,12 @@ impl Land {
     }
 }
 
-fn channels_on(player: PlayerName, logic: &GameLogic) -> impl Iterator<Item = ChannelAddress> {
+/// The shared document whose readers may use a channel on a key.
+pub(super) fn list_of_readers(channel: &ChannelAddress, logic: &GameLogic) -> Option<SharedId> {
+    Some(SharedId::new(logic.channel(channel.name)?.readers?, &channel.holder.key()?))
+}
+
+pub(super) fn channels_on(player: PlayerName, logic: &GameLogic) -> impl Iterator<Item = ChannelAddress> {
     let on_players = logic.channels.iter().filter(|rules| rules.on == ChannelKind::Player);
     on_players.map(move |rules| ChannelAddress { name: rules.name, holder: ChannelHolder::Player(player) })
 }

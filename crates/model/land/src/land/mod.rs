@@ -65,7 +65,8 @@ use primitives::part::Part;
 use world::play::Context;
 use world::rules::logic::Verdict;
 use world::{
-    Acorns, Command, EventKind, FeatureLevel, Millis, Outcome, PlayerName, RuleBook, TerrainMap, WorldEvent, WorldSeed,
+    Acorns, Command, CommandKind, EventKind, FeatureLevel, Millis, Outcome, PlayerName, RuleBook, TerrainMap,
+    WorldEvent, WorldSeed,
 };
 
 /// More changes of one field than a lost history can have had.
@@ -211,8 +212,8 @@ impl Land {
             return Outcome::Rejected(rejection);
         }
 
-        let outcome = match (command, command.field()) {
-            (_, Some(field)) if command.funds().is_none() => {
+        let result = match command.kind() {
+            CommandKind::Verb(_, field) if command.funds().is_none() => {
                 let context = Context { field, player, now };
                 let done = self.farm(context, |play| {
                     let deed = play.apply(context, command, Acorns::ZERO)?.deed;
@@ -220,26 +221,20 @@ impl Land {
                 });
                 match done {
                     Ok(outcome) => return outcome,
-                    Err(rejection) => Outcome::Rejected(rejection),
+                    Err(rejection) => Err(rejection),
                 }
             }
-            (_, Some(_)) => {
-                self.send_command(asker, now, *player, command).map_or_else(Outcome::Rejected, Outcome::UnderWay)
-            }
-            (Command::Trade(bargain), None) => self.bargain(asker, now, *player, bargain),
-            (Command::Edit(change), None) => self.edit(asker, now, *player, change).unwrap_or_else(Outcome::Rejected),
-            (Command::Call(answer), None) => self.call(asker, now, *player, answer).unwrap_or_else(Outcome::Rejected),
-            (Command::Post(post), None) => {
-                self.post(now, Some(*player), post).map_or_else(Outcome::Rejected, Outcome::Posted)
-            }
-            (Command::ReportLine(line), None) => {
-                self.report_line(now, *player, line).map_or_else(Outcome::Rejected, |()| Outcome::LineReported)
-            }
-            (_, None) => self.register(player, self.draw_birth(asker, now)),
+            CommandKind::Verb(..) => self.send_command(asker, now, *player, command).map(Outcome::UnderWay),
+            CommandKind::Register => Ok(self.register(player, asker, now)),
+            CommandKind::Trade(bargain) => self.bargain(asker, now, *player, bargain).map(Outcome::UnderWay),
+            CommandKind::Edit(change) => self.edit(asker, now, *player, change),
+            CommandKind::Call(answer) => self.call(asker, now, *player, answer),
+            CommandKind::Post(post) => self.post(now, Some(*player), post).map(Outcome::Posted),
+            CommandKind::ReportLine(line) => self.report_line(now, *player, line).map(|()| Outcome::LineReported),
         };
 
         // The outcome is stored for retries.
-        outcome.for_level(self.level)
+        result.unwrap_or_else(Outcome::Rejected).for_level(self.level)
     }
 }
 

@@ -1,20 +1,34 @@
-//! The commands that players give to the world: where each goes, and what it needs. `verbs.rs` lists those about a field.
+//! The commands that players give to the world. `declarations.rs` lists them.
 
-mod table;
-mod verbs;
+mod declarations;
+mod expansion;
 
-pub use verbs::{Command, Deed, Verb};
+pub(crate) use declarations::other_commands;
+pub use declarations::{Command, CommandKind, Deed, Verb};
 
-use crate::trade::Odd;
-use crate::{Acorns, Bargain, BuildingId, Change, ChannelAddress, CharacterId, ChunkId, CropId, FieldId};
+use crate::target::{PlayerPage, Target};
+use crate::{Acorns, Bargain, BuildingId, ChannelAddress, CharacterId, ChunkId, CropId, FieldId, PlayerName};
 use std::fmt;
 use std::str::FromStr;
 
-/// The words of the commands that are not in the table of verbs, by [`Command::label`].
-const OTHER_WORDS: [&str; 8] =
-    ["offer_trade", "accept_trade", "post", "decline_trade", "register", "edit", "call", "report_line"];
-/// This many of them, from the first on, can have a guard.
-const GUARDABLE_OTHERS: usize = 3;
+/// Who may send a command.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Sender {
+    /// Whoever may act as its player.
+    Player,
+    /// Whoever may act as its player, who must have registered.
+    RegisteredPlayer,
+    /// Only a gateway, which speaks for the game server. The player must have registered.
+    Gateway,
+}
+
+/// A command's [`Target`] without its player, whose name travels beside the command.
+#[derive(Clone, Copy)]
+enum Start<'a> {
+    Wallet(&'static [PlayerPage]),
+    Chunk(ChunkId),
+    Channel(&'a ChannelAddress),
+}
 
 /// The arguments of all verbs, for [`Verb::command`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -73,101 +87,74 @@ impl Command {
         Self::Build { field, building, at_most: (costs > Acorns::ZERO).then_some(costs) }
     }
 
+    /// The verb of a command about a field.
+    #[inline]
+    pub fn verb(&self) -> Option<Verb> {
+        if let CommandKind::Verb(verb, _) = self.kind() { Some(verb) } else { None }
+    }
+
+    /// The field of a command about a field.
+    #[inline]
+    pub fn field(&self) -> Option<FieldId> {
+        if let CommandKind::Verb(_, field) = self.kind() { Some(field) } else { None }
+    }
+
+    /// Where the command of `player` begins.
+    #[doc(hidden)]
+    #[inline]
+    pub fn target(&self, player: &PlayerName) -> Target<'_> {
+        match self.start() {
+            Start::Wallet(pages) => Target::Player(*player, pages),
+            Start::Chunk(chunk) => Target::Chunk(chunk),
+            Start::Channel(channel) => Target::Channel(channel),
+        }
+    }
+
     /// The chunk at which the command begins; `None` if it begins at the player's wallet or at a [channel](Command::channel).
     #[inline]
     pub fn chunk(&self) -> Option<ChunkId> {
-        match self {
-            Self::Edit(change) => change.only_field().map(|part| part.field.chunk()),
-            _ => self.field().filter(|_| self.funds().is_none()).map(FieldId::chunk),
-        }
+        if let Start::Chunk(chunk) = self.start() { Some(chunk) } else { None }
     }
 
     /// The channel that the command is about.
     #[inline]
     pub fn channel(&self) -> Option<&ChannelAddress> {
-        match self {
-            Self::Post(post) => Some(&post.channel),
-            Self::ReportLine(line) => Some(&line.channel),
-            _ => None,
-        }
-    }
-
-    /// The change that the command carries.
-    #[inline]
-    pub fn change(&self) -> Option<&Change> {
-        match self {
-            Self::Edit(change) => Some(change),
-            Self::Call(answer) => answer.content().map(|(_, change)| change),
-            _ => None,
-        }
+        if let Start::Channel(channel) = self.start() { Some(channel) } else { None }
     }
 
     /// Whether the player must have registered before.
     pub fn needs_wallet(&self) -> bool {
-        self.funds().is_some() || matches!(self, Self::Trade(_) | Self::Edit(_) | Self::Call(_))
-    }
-
-    /// Why the command must not enter a log, whatever the state is.
-    pub fn defect(&self) -> Option<String> {
-        match self {
-            // A few thousand such offers would not fit into the log.
-            Self::Trade(bargain) if bargain.is_too_much() => Some(Odd::TooMuch.to_string()),
-            // The other player's program could not show the amount. `apply` cannot check this, because its behaviour is released.
-            Self::Trade(bargain) if bargain.has_too_many_acorns() => {
-                Some(format!("each side of a trade may give at most {} acorns", Acorns::MAX_TRADED))
-            }
-            Self::Edit(change) => change.check_own().err().map(|invalid| invalid.to_string()),
-            Self::Call(answer) => answer.check().err().map(|invalid| invalid.to_string()),
-            Self::Post(post) => post.defect(),
-            _ => None,
-        }
+        self.sender() != Sender::Player
     }
 
     /// The words of the commands that can have a guard.
     pub fn guardable() -> impl Iterator<Item = &'static str> {
-        Verb::ALL.iter().map(|verb| verb.word()).chain(OTHER_WORDS.into_iter().take(GUARDABLE_OTHERS))
+        Self::words().filter(|word| !Self::OTHER_WORDS.contains(&(word, false)))
     }
 
-    /// The word for the command in guards and metrics.
-    pub fn word(&self) -> &'static str {
-        self.verb().map_or_else(|| OTHER_WORDS[self.label()], Verb::word)
-    }
-
-    /// The labels of all commands in metrics.
+    /// The [words](Command::word) of all commands.
     #[doc(hidden)]
-    pub fn labels() -> impl Iterator<Item = &'static str> {
-        OTHER_WORDS.into_iter().chain(Verb::ALL.iter().map(|verb| verb.word()))
-    }
-
-    /// The command's index in [`Command::labels`].
-    #[doc(hidden)]
-    pub fn label(&self) -> usize {
-        match self {
-            Self::Trade(bargain) => match **bargain {
-                Bargain::Offer { .. } => 0,
-                Bargain::Accept(_) => 1,
-                Bargain::Decline(_) => 3,
-            },
-            Self::Post(_) => 2,
-            Self::Edit(_) => 5,
-            Self::Call(_) => 6,
-            Self::ReportLine(_) => 7,
-            _ => self.verb().map_or(4, |verb| OTHER_WORDS.len() + verb as usize),
-        }
+    pub fn words() -> impl Iterator<Item = &'static str> {
+        Verb::ALL.iter().map(|verb| verb.word()).chain(Self::OTHER_WORDS.iter().map(|(word, _)| *word))
     }
 }
 
 #[test]
-fn every_verb_makes_its_own_command_with_its_own_label() {
+fn every_verb_makes_a_command_with_its_word_unless_an_argument_is_missing() {
     let field = FieldId::new(1, 2).unwrap();
     let (character, crop, building) = (Some(CharacterId(0)), Some(CropId(0)), Some(BuildingId(0)));
     let all = Arguments { character, crop, building, at_most: Some(Acorns(1)), ..Arguments::default() };
-    let label = |command: Command| Command::labels().nth(command.label()).unwrap();
 
     for verb in Verb::ALL {
-        assert_eq!(verb.command(field, &all).map(label), Some(verb.word()));
+        assert_eq!(verb.command(field, &all).map(|command| command.word()), Some(verb.word()));
     }
-    let others = [Command::Register, Bargain::Decline("sid-1".parse().unwrap()).into()];
-    assert_eq!(others.map(label), ["register", "decline_trade"]);
     assert_eq!(Verb::Plant.command(field, &Arguments::default()), None);
+}
+
+#[test]
+fn words_are_distinct_and_only_verbs_offers_acceptances_and_posts_are_guardable() {
+    assert_eq!(Command::words().collect::<std::collections::BTreeSet<_>>().len(), Command::words().count());
+    let others: Vec<&str> = Command::guardable().skip(Verb::ALL.len()).collect();
+    assert_eq!(others, ["offer_trade", "accept_trade", "post"]);
+    assert_eq!(Command::from(Bargain::Decline("sid-1".parse().unwrap())).word(), "decline_trade");
 }

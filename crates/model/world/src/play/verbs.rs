@@ -1,6 +1,7 @@
 //! The rule of each command about a field.
 
 use super::{Context, Income, Play, Played, Surroundings, camps};
+use crate::command::other_commands;
 use crate::plots::{Plot, Sown};
 use crate::progress::Tally;
 use crate::rules::{Mechanics, TotalEffects, shorten};
@@ -14,14 +15,6 @@ impl<S: Surroundings> Play<'_, S> {
     pub fn apply(&mut self, context: Context<'_>, command: &Command, funds: Acorns) -> Result<Played, Rejection> {
         let free = |deed| Played { deed, cost: Acorns::ZERO };
         self.recorded(context, |play| match *command {
-            Command::Register
-            | Command::Trade(_)
-            | Command::Edit(_)
-            | Command::Call(_)
-            | Command::Post(_)
-            | Command::ReportLine(_) => {
-                unreachable!("the command has no field")
-            }
             Command::Claim { character, .. } => play.claim(context, character).map(free),
             Command::Plant { crop, .. } => play.plant(context, crop).map(free),
             Command::Tend { .. } => play.tend(context).or_else(|refusal| play.help(context, refusal)).map(free),
@@ -31,6 +24,7 @@ impl<S: Surroundings> Play<'_, S> {
             Command::Abandon { .. } => play.abandon(context).map(free),
             Command::Buy { version, .. } => play.buy(context, funds, version),
             Command::Uproot { .. } => play.uproot(context).map(free),
+            other_commands!() => unreachable!("the command has no field"),
         })
     }
 

@@ -6,8 +6,8 @@ use actions::Action;
 use auth::Subject;
 use settings::stored;
 use shard::ConnId;
-use wire::accounts::RecordReply;
 use wire::controls::ControlAsk;
+use wire::records::RecordReply;
 use wire::{Answer, AnswerBody, DirectoryAnswer, DirectoryAsk, Refusal, Reply, Request, RequestBody};
 
 impl Node {

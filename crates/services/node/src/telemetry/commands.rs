@@ -14,7 +14,7 @@ const MAX_TIMED: usize = 16_384;
 
 /// A counter and a histogram per verb, and the start times of the sampled commands.
 pub struct Commands {
-    verbs: Vec<(Counter, Histogram)>,
+    verbs: Vec<(&'static str, Counter, Histogram)>,
     timed: HashMap<(ConnId, u64), (usize, Mono)>,
 }
 
@@ -22,7 +22,7 @@ impl Commands {
     pub fn new() -> Self {
         let meters = |verb| {
             let seconds = histogram!("icefarm_command_seconds", "verb" => verb);
-            (counter!("icefarm_commands_received_total", "verb" => verb), seconds)
+            (verb, counter!("icefarm_commands_received_total", "verb" => verb), seconds)
         };
         Self { verbs: Envelope::labels().map(meters).collect(), timed: HashMap::new() }
     }
@@ -31,9 +31,10 @@ impl Commands {
     pub fn received(&mut self, now: Mono, conn: ConnId, requests: &[Request]) {
         for request in requests {
             let RequestBody::Write { envelope, .. } = &request.body else { continue };
-            let Some(verb) = envelope.label() else { continue };
+            let Some(label) = envelope.label() else { continue };
+            let verb = self.verbs.iter().position(|(known, ..)| *known == label).expect("every label is listed");
 
-            self.verbs[verb].0.increment(1);
+            self.verbs[verb].1.increment(1);
             if request.id.is_multiple_of(SAMPLE_EVERY) {
                 if self.timed.len() >= MAX_TIMED {
                     self.timed.clear();
@@ -48,7 +49,7 @@ impl Commands {
         if answer.id.is_multiple_of(SAMPLE_EVERY)
             && let Some((verb, since)) = self.timed.remove(&(conn, answer.id))
         {
-            self.verbs[verb].1.record(Duration::from_micros(now.since(since).0));
+            self.verbs[verb].2.record(Duration::from_micros(now.since(since).0));
         }
     }
 }

@@ -10,7 +10,7 @@ use crate::test_world::{self, COUNTER, SEED};
 use actions::{ActionOutcome, ActionRejection};
 use client_proto::{Read, Success};
 use wire::Level;
-use wire::accounts::{RecordQuery, RecordReply};
+use wire::records::{RecordQuery, RecordReply};
 use world::document::{Reader, Selection};
 use world::{Acorns, Boost, Change, Changed, Edit, FieldPart, Holder, Json, Outcome, PlayerName, Rejection};
 

@@ -42,7 +42,7 @@ impl ActionLog {
     pub fn on_decided(&mut self, request: &ActionRequest, acted: Acted) {
         if request.action.is_audited()
             && !matches!(request.action, Action::Change(..))
-            && request.action.channel().is_none()
+            && request.action.declaration().target.channel().is_none()
             && !acted.repeated
             && !is_transient(&acted)
             && acted.outcome != Err(ActionRejection::KeyReused)

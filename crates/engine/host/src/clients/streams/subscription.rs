@@ -7,7 +7,7 @@ use paxos::Slot;
 use placement::ShardId;
 use primitives::{ChunkId, Rect};
 use std::collections::BTreeSet;
-use wire::accounts::{RecordQuery, RecordReply};
+use wire::records::{RecordQuery, RecordReply};
 use wire::stream::{Resume, Subscribe, Topic, TopicKind, Update};
 use wire::{CheerCounts, Query, Reply};
 

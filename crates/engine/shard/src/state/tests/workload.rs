@@ -8,7 +8,7 @@ use land::{Land, LazyPage};
 use paxos::Slot;
 use placement::ShardId;
 use std::fmt::Debug;
-use wire::accounts::ActionCall;
+use wire::client::ActionCall;
 use wire::{ClientId, Envelope, Order, RequestNo, Ticket};
 use world::channel::{ChannelAddress, ChannelHolder, LineId, Post};
 use world::{

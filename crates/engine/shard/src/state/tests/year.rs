@@ -76,7 +76,7 @@ impl Year {
     fn messages(&mut self) -> Vec<Item> {
         let errands: Vec<_> = self.land().errands_after(None).collect();
         for errand in &errands {
-            self.stored.load(self.land().rows_for_errand(errand).into_iter().flatten());
+            self.stored.load(self.land().rows_for_errand(errand));
         }
 
         let land = self.land();

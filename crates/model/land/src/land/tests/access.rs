@@ -46,7 +46,7 @@ fn a_token_outlasts_its_lifetime_from_its_revocation_and_a_player_stays() {
     change(&mut shard, expiring(3));
     let journal = shard.journal(JournalFilter { limit: 9, ..JournalFilter::default() });
     assert_eq!(journal.len(), 4, "the retry is recognized, and no step is audited");
-    assert!(journal.iter().all(|entry| entry.request.action.since() == FeatureLevel::THIRD));
+    assert!(journal.iter().all(|entry| entry.request.action.declaration().since == FeatureLevel::THIRD));
 }
 
 #[test]

@@ -195,7 +195,7 @@ fn a_settled_errand_leaves_memory_and_its_duplicate_still_does_not_run() {
     evict_all(&mut land, &mut store);
     assert_eq!((land.loaded_pages(), home.loaded_pages()), (0, 0));
 
-    for page in land.rows_for_errand(&errand).into_iter().flatten().chain([LazyPage::Chunk(field.chunk())]) {
+    for page in land.rows_for_errand(&errand).chain([LazyPage::Chunk(field.chunk())]) {
         assert!(land.lacks_page(page));
         land.load_page(page, Some(&store[&page.key()])).unwrap();
     }

@@ -35,7 +35,7 @@ impl Paged {
     }
 
     pub fn act(&mut self, now: u64, request: &ActionRequest) -> Acted {
-        self.load(self.land.further_pages_for(request).filter(|page| self.land.lacks_page(*page)).collect());
+        self.load(self.land.segments_for(request).filter(|page| self.land.lacks_page(*page)).collect());
         self.land.act(Millis(now), request).0
     }
 
@@ -262,7 +262,7 @@ fn a_damaged_or_missing_segment_is_refused() {
         shard.land.tick(key % 2);
     }
     shard.evict();
-    let wanted = shard.land.further_pages_for(&grant(1, 0)).next().unwrap();
+    let wanted = shard.land.segments_for(&grant(1, 0)).next().unwrap();
     let page = &shard.store[&wanted.key()];
 
     assert!(shard.land.load_page(wanted, None).is_err());

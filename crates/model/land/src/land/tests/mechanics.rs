@@ -69,7 +69,7 @@ impl Valley {
     }
 
     fn bargain(&mut self, player: &str, bargain: &Bargain) -> Result<world::Trade, Rejection> {
-        let outcome = self.home.bargain(ASKER, self.now, name(player), bargain);
+        let outcome = self.home.apply_for(ASKER, self.now, &name(player), &bargain.clone().into());
         match self.complete(outcome) {
             Outcome::Trade(trade) => Ok(*trade),
             Outcome::Rejected(rejection) => Err(rejection),

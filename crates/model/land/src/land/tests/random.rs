@@ -4,7 +4,7 @@ use super::{
     pages::{Pages, checkpoint, load_all, reopen},
     *,
 };
-use intershard::{Asker, Chore, Errand, Mark, Report};
+use intershard::{Chore, Errand, Mark, Report};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use world::{Banner, Bargain, BuildingId, FeatureLevel, Goods, TradeState};
@@ -49,7 +49,7 @@ fn step(land: &mut Land, step: &Step) -> (Option<Outcome>, Vec<FieldView>) {
             return (Some(outcome), changed);
         }
         Step::Bargain(now, player, bargain) => {
-            return (Some(land.bargain(Asker::default(), *now, *player, bargain)), Vec::new());
+            return (Some(land.apply(*now, player, &bargain.clone().into())), Vec::new());
         }
         Step::Run(now, errand) => {
             if let Some(run) = land.run(*now, errand) {

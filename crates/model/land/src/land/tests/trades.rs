@@ -36,7 +36,7 @@ impl Fair {
 
     /// Begins a player's request.
     fn begin(&mut self, player: &str, bargain: &Bargain) -> Outcome {
-        let outcome = self.home.bargain(ASKER, Millis(10), name(player), bargain);
+        let outcome = self.home.apply_for(ASKER, Millis(10), &name(player), &bargain.clone().into());
         self.audit();
         outcome
     }
@@ -175,7 +175,7 @@ fn an_offer_can_be_declined_withdrawn_or_left_to_expire() {
     assert_eq!(fair.request("scrat", &Bargain::Decline(ids[1])), (ids[1], TradeState::Withdrawn));
     let ended = [TradeState::Declined, TradeState::Withdrawn, TradeState::Expired];
     assert_eq!([fair.states("scrat", 60_010), fair.states("sid", 60_010)], [ended, ended]);
-    let late = fair.home.bargain(ASKER, Millis(60_010), name("sid"), &Bargain::Accept(ids[2]));
+    let late = fair.home.apply_for(ASKER, Millis(60_010), &name("sid"), &Bargain::Accept(ids[2]).into());
     assert_eq!(late, Outcome::Rejected(Rejection::TradeEnded { trade: ids[2], state: TradeState::Expired }));
 }
 

@@ -53,8 +53,14 @@ impl Land {
     }
 
     /// Begins a player's request about a trade. [`Land::conclude`] later returns its outcome together with `asker`.
-    pub(crate) fn bargain(&mut self, asker: Asker, now: Millis, player: PlayerName, bargain: &Bargain) -> Outcome {
-        let begun = match bargain {
+    pub(crate) fn bargain(
+        &mut self,
+        asker: Asker,
+        now: Millis,
+        player: PlayerName,
+        bargain: &Bargain,
+    ) -> Result<ErrandId, Rejection> {
+        match bargain {
             Bargain::Offer { with, gives, wants, for_ms } => {
                 let until = now.plus((*for_ms).clamp(MIN_LIFETIME.0, LONGEST_MS));
                 let offer = |id| Offer { id, with: *with, gives: gives.clone(), wants: wants.clone(), until };
@@ -65,8 +71,7 @@ impl Land {
             Bargain::Accept(id) => self.accept(now, player, *id, asker),
             Bargain::Decline(id) => self.decline(now, player, *id, asker),
             _ => unreachable!("the model has no other bargain"),
-        };
-        begun.map_or_else(Outcome::Rejected, Outcome::UnderWay)
+        }
     }
 
     fn offer_trade(

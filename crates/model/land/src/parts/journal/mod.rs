@@ -57,7 +57,7 @@ pub struct Journal {
 
 /// The hash of a key and its scope. The scope of a keyed command is its wallet or its field. Changes have keys of their own.
 fn scoped_key(request: &ActionRequest) -> u128 {
-    if let Some(channel) = request.action.channel() {
+    if let Some(channel) = request.action.declaration().target.channel() {
         return hash(&(channel, &request.key));
     }
     if let Action::Change(player, change) = &request.action {

@@ -28,7 +28,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use utoipa::openapi::OpenApi;
 use utoipa::{IntoParams, Modify, ToSchema};
-use wire::accounts::RecordQuery;
+use wire::records::RecordQuery;
 use world::channel::{LineId, Post};
 use world::rules::channels::ChannelRules;
 use world::{ChannelAddress, ChannelHolder, ChunkId, Command, Rejection};

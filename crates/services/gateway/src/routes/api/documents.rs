@@ -32,7 +32,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use utoipa::openapi::OpenApi;
 use utoipa::{IntoParams, Modify};
-use wire::accounts::RecordQuery;
+use wire::records::RecordQuery;
 use world::document::{Reader, Selection};
 use world::rules::logic::HolderKind;
 use world::{Change, CollectionName, Command, Edit, Holder, Rejection};
