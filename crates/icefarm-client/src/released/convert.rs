@@ -90,18 +90,21 @@ macro_rules! mirror {
     };
 }
 
-/// Declares methods that call those of the same name on the wrapped value. The results of `async` ones are converted.
+/// Declares methods that call those of the same name on the wrapped value, or the one at the path after `=`. The results of `async` ones
+/// are converted.
 macro_rules! forward {
-    ($(fn $name:ident(&self $(, $argument:ident: $type:ty)*) $(-> $result:ty)?;)*) => {$(
+    ($(fn $name:ident(&self $(, $argument:ident: $type:ty)*) $(-> $result:ty)? $(= $($step:ident $(($($none:tt)*))?).+)?;)*) => {$(
         pub fn $name(&self $(, $argument: $type)*) $(-> $result)? {
-            self.0.$name($($argument),*)
+            super::convert::forward!(@call self.0, [$($($step $(($($none)*))?).+)?], $name($($argument),*))
         }
     )*};
-    ($(fn $name:ident(&mut self $(, $argument:ident: $type:ty)*) $(-> $result:ty)?;)*) => {$(
+    ($(fn $name:ident(&mut self $(, $argument:ident: $type:ty)*) $(-> $result:ty)? $(= $($step:ident $(($($none:tt)*))?).+)?;)*) => {$(
         pub fn $name(&mut self $(, $argument: $type)*) $(-> $result)? {
-            self.0.$name($($argument),*)
+            super::convert::forward!(@call self.0, [$($($step $(($($none)*))?).+)?], $name($($argument),*))
         }
     )*};
+    (@call $inner:expr, [], $name:ident $arguments:tt) => { $inner.$name $arguments };
+    (@call $inner:expr, [$($path:tt)+], $name:ident $arguments:tt) => { $inner.$($path)+ $arguments };
     ($(async fn $name:ident(&self $(, $argument:ident: $type:ty)*) -> $result:ty;)*) => {$(
         pub async fn $name(&self $(, $argument: $type)*) -> $result {
             super::convert::result(self.0.$name($($argument),*).await)

@@ -33,61 +33,61 @@ fn released<C, R: Downgrade<C>>(current: C) -> R {
 
 impl Land {
     forward! {
-        fn account(&self, name: &PlayerName) -> Option<Account>;
-        fn accounts(&self) -> usize;
-        fn links(&self, name: &PlayerName) -> &[Link];
+        fn account(&self, name: &PlayerName) -> Option<Account> = accounts().account;
+        fn accounts(&self) -> usize = accounts().count;
+        fn links(&self, name: &PlayerName) -> &[Link] = accounts().links;
         fn needs_ticks(&self) -> bool;
-        fn journal_len(&self) -> usize;
+        fn journal_len(&self) -> usize = parts().journal.len;
         fn access(&self) -> &AccessList;
-        fn binding(&self, id: BindingId) -> Option<Binding>;
-        fn has_cheer(&self, cheer: &Cheer) -> bool;
-        fn cheers(&self, field: FieldId) -> u32;
-        fn cheers_in(&self, rect: Rect) -> impl Iterator<Item = (FieldId, u32)>;
+        fn binding(&self, id: BindingId) -> Option<Binding> = bindings().binding;
+        fn has_cheer(&self, cheer: &Cheer) -> bool = fields().has_cheer;
+        fn cheers(&self, field: FieldId) -> u32 = fields().cheers;
+        fn cheers_in(&self, rect: Rect) -> impl Iterator<Item = (FieldId, u32)> = fields().cheers_in;
         fn is_settled(&self) -> bool;
-        fn progress(&self, player: &PlayerName) -> Progress;
-        fn owners(&self) -> impl Iterator<Item = (PlayerName, u64)>;
+        fn progress(&self, player: &PlayerName) -> Progress = accounts().progress;
+        fn owners(&self) -> impl Iterator<Item = (PlayerName, u64)> = fields().owners;
         fn readiness(&self, chunk: ChunkId) -> Readiness;
-        fn keep(&self, chunk: ChunkId);
+        fn keep(&self, chunk: ChunkId) = parts().chunks.keep;
         fn audit_chunk(&self, id: ChunkId, page: &[u8]) -> Result<ChunkAudit, PageError>;
-        fn chunk_bytes(&self) -> usize;
-        fn resident(&self) -> impl Iterator<Item = ChunkId>;
+        fn chunk_bytes(&self) -> usize = parts().chunks.resident_bytes;
+        fn resident(&self) -> impl Iterator<Item = ChunkId> = parts().chunks.resident;
         fn heap_bytes(&self) -> usize;
-        fn lapsed(&self) -> impl Iterator<Item = (PlayerName, ChunkId)>;
-        fn deal_of(&self, id: ErrandId) -> Option<ErrandId>;
-        fn transaction_of(&self, id: ErrandId) -> Option<ErrandId>;
-        fn lacks_votes(&self, id: ErrandId, known: impl Fn(ErrandId) -> bool) -> bool;
-        fn trades(&self, player: &PlayerName, now: Millis) -> Vec<Trade>;
-        fn is_trading(&self, player: &PlayerName) -> bool;
-        fn is_being_traded(&self, field: FieldId) -> bool;
-        fn is_undecided(&self, field: FieldId, by: u64) -> bool;
-        fn has_undecided(&self, rect: Rect, by: u64) -> bool;
-        fn is_undecided_for(&self, player: &PlayerName, by: u64) -> bool;
+        fn lapsed(&self) -> impl Iterator<Item = (PlayerName, ChunkId)> = fields().lapsed;
+        fn deal_of(&self, id: ErrandId) -> Option<ErrandId> = activities().transaction_of;
+        fn transaction_of(&self, id: ErrandId) -> Option<ErrandId> = activities().transaction_of;
+        fn lacks_votes(&self, id: ErrandId, known: impl Fn(ErrandId) -> bool) -> bool = activities().lacks_votes;
+        fn trades(&self, player: &PlayerName, now: Millis) -> Vec<Trade> = activities().trades;
+        fn is_trading(&self, player: &PlayerName) -> bool = activities().is_trading;
+        fn is_being_traded(&self, field: FieldId) -> bool = fields().is_being_traded;
+        fn is_undecided(&self, field: FieldId, by: u64) -> bool = parts().histories.intents().contains_as_of;
+        fn has_undecided(&self, rect: Rect, by: u64) -> bool = parts().histories.intents().any_in_rect;
+        fn is_undecided_for(&self, player: &PlayerName, by: u64) -> bool = parts().histories.intents().any_of_player;
         fn seed(&self) -> WorldSeed;
         fn field(&self, field: FieldId) -> FieldView;
-        fn fields(&self, fields: &[FieldId]) -> impl Iterator<Item = FieldView>;
-        fn fields_in(&self, rect: Rect, keep: impl Fn(ChunkId) -> bool) -> Vec<FieldView>;
-        fn touched_in(&self, rect: Rect, keep: impl Fn(ChunkId) -> bool) -> Vec<FieldView>;
+        fn fields(&self, fields: &[FieldId]) -> impl Iterator<Item = FieldView> = fields().batch;
+        fn fields_in(&self, rect: Rect, keep: impl Fn(ChunkId) -> bool) -> Vec<FieldView> = fields().fields_in;
+        fn touched_in(&self, rect: Rect, keep: impl Fn(ChunkId) -> bool) -> Vec<FieldView> = fields().touched_in;
         fn player(&self, name: &PlayerName) -> Option<PlayerView>;
-        fn holdings(&self, player: &PlayerName) -> (u64, Acorns);
-        fn dues(&self, player: &PlayerName) -> Vec<Due>;
-        fn lacks(&self, player: &PlayerName, dues: &[Due]) -> Acorns;
-        fn estate(&self, player: &PlayerName) -> &[(ChunkId, u16)];
-        fn census(&self, block: Block) -> Vec<(u16, Census)>;
-        fn owned_fields(&self) -> u64;
-        fn payments(&self) -> impl Iterator<Item = Payment>;
-        fn payments_after(&self, after: Option<(Bucket, PlayerName)>) -> impl Iterator<Item = Payment>;
-        fn payment(&self, from: Bucket, player: PlayerName) -> Option<Payment>;
-        fn has_received(&self, payment: &Payment) -> bool;
-        fn wallets_digest(&self) -> u64;
-        fn totals(&self) -> Totals;
+        fn holdings(&self, player: &PlayerName) -> (u64, Acorns) = fields().holdings;
+        fn dues(&self, player: &PlayerName) -> Vec<Due> = accounts().dues;
+        fn lacks(&self, player: &PlayerName, dues: &[Due]) -> Acorns = accounts().lacks;
+        fn estate(&self, player: &PlayerName) -> &[(ChunkId, u16)] = parts().ownership.chunks_of;
+        fn census(&self, block: Block) -> Vec<(u16, Census)> = fields().census;
+        fn owned_fields(&self) -> u64 = parts().ownership.owned;
+        fn payments(&self) -> impl Iterator<Item = Payment> = accounts().payments;
+        fn payments_after(&self, after: Option<(Bucket, PlayerName)>) -> impl Iterator<Item = Payment> = parts().ledger.outbox().payments;
+        fn payment(&self, from: Bucket, player: PlayerName) -> Option<Payment> = accounts().payment;
+        fn has_received(&self, payment: &Payment) -> bool = parts().ledger.wallets().has_received;
+        fn wallets_digest(&self) -> u64 = parts().ledger.wallets().digest;
+        fn totals(&self) -> Totals = parts().ledger.totals;
     }
 
     forward! {
         fn tick(&mut self, ticks: u64);
         fn insert_access(&mut self, record: AccessRecord);
-        fn cheer(&mut self, cheer: &Cheer) -> Option<u32>;
-        fn record_events(&mut self);
-        fn take_events(&mut self) -> Vec<WorldEvent>;
+        fn cheer(&mut self, cheer: &Cheer) -> Option<u32> = fields_mut().cheer;
+        fn record_events(&mut self) = notices().record_events;
+        fn take_events(&mut self) -> Vec<WorldEvent> = notices().take_events;
         fn raise(&mut self, level: FeatureLevel);
         fn load_chunk(&mut self, chunk: ChunkId, page: &[u8]) -> Result<(), PageError>;
         fn evict(&mut self, chunk: ChunkId) -> bool;
@@ -96,11 +96,14 @@ impl Land {
         fn drain_changes(&mut self, take: impl FnMut(PageKey, Option<&[u8]>));
         fn begin(&mut self, entry: u64);
         fn reseed(&mut self, secret: u64);
-        fn receive(&mut self, payment: &Payment);
-        fn receive_at(&mut self, now: Millis, payment: &Payment);
-        fn settle(&mut self, from: Bucket, player: &PlayerName, seq: u64);
+        fn receive_at(&mut self, now: Millis, payment: &Payment) = accounts_mut().receive_at;
+        fn settle(&mut self, from: Bucket, player: &PlayerName, seq: u64) = accounts_mut().settle;
         fn skip_versions(&mut self, floor: u32);
-        fn take_side_payments(&mut self) -> impl Iterator<Item = Debt>;
+        fn take_side_payments(&mut self) -> impl Iterator<Item = Debt> = notices().take_side_payments;
+    }
+
+    pub fn receive(&mut self, payment: &Payment) {
+        self.receive_at(Millis(0), payment);
     }
 
     pub fn act(&mut self, now: Millis, request: &ActionRequest) -> (Acted, ActionEffects) {
@@ -109,7 +112,8 @@ impl Land {
 
     pub fn journal(&self, filter: JournalFilter) -> Vec<JournalEntry> {
         self.0
-            .journal(filter)
+            .journal()
+            .latest(filter)
             .expect("released pages are all in memory")
             .into_iter()
             .filter_map(JournalEntry::downgrade)
@@ -125,15 +129,15 @@ impl Land {
     }
 
     pub fn errand(&self, id: ErrandId) -> Option<Errand> {
-        self.0.errand(id).and_then(Errand::downgrade)
+        self.0.activities().errand(id).and_then(Errand::downgrade)
     }
 
     pub fn errands_after(&self, after: Option<ErrandId>) -> impl Iterator<Item = Errand> {
-        self.0.errands_after(after).filter_map(Errand::downgrade)
+        self.0.parts().activities.errands_after(after).filter_map(Errand::downgrade)
     }
 
     pub fn heard(&self, report: &Report) -> Option<Outcome> {
-        released(self.0.heard(&report.clone().into()))
+        released(self.0.activities().heard(&report.clone().into()))
     }
 
     pub fn conclude(&mut self, report: &Report, mark: Mark) -> Option<Concluded> {
@@ -164,11 +168,11 @@ impl Land {
     }
 
     pub fn give_up(&mut self, id: ErrandId) -> Option<Concluded> {
-        released(self.0.give_up(id))
+        released(self.0.activities_mut().give_up(id))
     }
 
     pub fn decided(&self, id: ErrandId, agreed: impl Fn(ErrandId) -> Option<Mark>) -> Option<Decided> {
-        released(self.0.decided(id, agreed))
+        released(self.0.activities().decided(id, agreed))
     }
 
     pub fn bargain(&mut self, asker: Asker, now: Millis, player: PlayerName, bargain: &Bargain) -> Outcome {
@@ -176,7 +180,7 @@ impl Land {
     }
 
     pub fn is_ahead(&self, chore: &Chore) -> bool {
-        self.0.is_ahead(&chore.clone().into())
+        self.0.fields().is_ahead(&chore.clone().into())
     }
 
     pub fn new(seed: WorldSeed, rules: impl Into<Ruleset>) -> Self {

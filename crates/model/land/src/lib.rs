@@ -6,13 +6,13 @@
 //! A replica calls:
 //!
 //! 1. [`Land::new`] at the beginning of the world, or [`Land::restore`] from the pages of a checkpoint;
-//! 2. for each entry of the log [`Land::apply`], [`Land::receive`] or [`Land::settle`]; a command's chunk must be
+//! 2. for each entry of the log [`Land::apply`], [`Land::act`], [`Land::run`] or a write of one group of parts, such as [`AccountsMut::receive_at`]; a command's chunk must be
 //!    [`Readiness::Ready`] first, otherwise its page goes to [`Land::load_chunk`];
 //! 3. at a checkpoint [`Land::take_changes`], whose pages are written atomically; once they are durable, [`Land::evict_cold`].
 //!
 //! | module | content |
 //! |---|---|
-//! | `land` | [`Land`], and the operations that involve several parts |
+//! | `land` | [`Land`], and the operations on its parts |
 //! | `parts` | the state |
 //! | `page` | the keys and the encoding of checkpoint pages |
 //! | `totals` | the running totals of acorns |
@@ -31,14 +31,20 @@ mod totals;
 pub use formats::{IntentFormat, PageFormats, PhaseFormat};
 pub use land::actions::ActionEffects;
 pub use land::audit::{ChunkAudit, audit};
+pub use land::borrows::{
+    AccountsMut, AccountsRef, ActivitiesMut, ActivitiesRef, BindingsMut, BindingsRef, ChannelsMut, ChannelsRef,
+    DocumentsMut, DocumentsRef, EstatesMut, EstatesRef, FieldsMut, FieldsRef, JournalMut, JournalRef,
+};
 pub use land::cache::Readiness;
+pub use land::lifecycle::{SKIPPED_VERSIONS, exported_members};
+pub use land::notices::{Notices, Touched};
 pub use land::reconcile::{
     Discrepancy, Forgotten, HighestNumbers, Reconciliation, UsedNumbers, WorldPart, chunks_in_trades,
     players_with_half_a_change, rebuild_estate_index, reconcile, rows_in_trades, settle_pending,
 };
 pub use land::sweep::{Sweep, SweepStep};
 pub use land::trades::Decided;
-pub use land::{Land, SKIPPED_VERSIONS};
+pub use land::{Environment, Land};
 pub use page::{Backfill, LazyPage, PageError, PageFault, PageKey, SegmentId};
 pub use parts::documents::documents_in_page;
 pub use parts::journal::{SegmentHalves, entries_in_segment};

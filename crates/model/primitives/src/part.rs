@@ -130,13 +130,13 @@ impl<'a, K> PageWriter<'a, K> {
     }
 }
 
-/// Declares a struct whose fields are [parts](crate::part::Part), and makes the struct a part.
+/// Declares a struct whose fields are [parts](crate::part::Part), and makes the struct a part. The fields are as visible as the struct.
 #[macro_export]
 macro_rules! parts {
-    ($(#[$attribute:meta])* struct $name:ident: Part<$key:ty> { $($(#[$doc:meta])* $field:ident: $type:ty,)+ }) => {
+    ($(#[$attribute:meta])* $visibility:vis struct $name:ident: Part<$key:ty> { $($(#[$doc:meta])* $field:ident: $type:ty,)+ }) => {
         $(#[$attribute])*
-        struct $name {
-            $($(#[$doc])* $field: $type,)+
+        $visibility struct $name {
+            $($(#[$doc])* $visibility $field: $type,)+
         }
 
         impl $name {

@@ -31,7 +31,7 @@ pub fn audit(world: &mut Replay) -> Result<Audit, Error> {
     world.load_rows(world.rows_of_errands())?;
     let lands = world.lands();
     let totals = land::audit(&lands).map_err(|imbalance| Error::Inconsistent(imbalance.to_string()))?;
-    Ok(Audit { totals, players: lands.iter().map(|land| land.accounts()).sum(), ..audit })
+    Ok(Audit { totals, players: lands.iter().map(|land| land.accounts().count()).sum(), ..audit })
 }
 
 /// The part of [`audit`] that holds even if the shards are no consistent cut.

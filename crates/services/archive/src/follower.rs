@@ -20,7 +20,6 @@ use host::{Job, Workers};
 use paxos::Slot;
 use placement::{ClusterId, ShardId};
 use shard::Restored;
-use shard::game::Game;
 use std::collections::BTreeMap;
 use wire::BackupAsk;
 use wire::backup::Retention;
@@ -285,12 +284,12 @@ impl Follower {
 /// Applies the shard's next slot, and returns its events.
 fn record(restored: &mut Restored, Entry { shard, value, batch, .. }: &Entry) -> (AppliedSlot, Vec<WorldEvent>) {
     if let Some(game) = restored.state.game_mut() {
-        game.land_mut().record_events();
+        game.land_mut().notices().record_events();
     }
     apply_in_memory(*shard, restored, value, batch.as_ref());
 
     let Restored { slot, state } = restored;
-    let mut events = state.game_mut().map(Game::land_mut).map(land::Land::take_events).unwrap_or_default();
+    let mut events = state.game_mut().map(|game| game.land_mut().notices().take_events()).unwrap_or_default();
     // Every shard adopts new rules.
     events.retain(|event| event.kind != EventKind::RulesChanged || *shard == FIRST_SHARD);
     (AppliedSlot { shard: *shard, slot: *slot, time: state.log_time(), level: state.level() }, events)

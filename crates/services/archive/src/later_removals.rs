@@ -61,7 +61,7 @@ impl Removals {
 
             world.load_pages_of(shard, &Batch { time, items: vec![Item::Write(request.clone().into())] })?;
             let Some(game) = world.get_mut(shard)?.state.game_mut() else { continue };
-            let read = game.land().read_lines(time, &line.channel, 0, Reader::Service, &|_| false);
+            let read = game.land().channels().read_lines(time, &line.channel, 0, Reader::Service, &|_| false);
             if read.is_ok_and(|read| read.lines.iter().any(|shown| shown.number == line.number)) {
                 game.land_mut().act(time, &request);
                 removed.push(**line);

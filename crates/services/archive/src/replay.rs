@@ -229,7 +229,7 @@ impl Replay {
     pub(crate) fn rows_of_errands(&self) -> Vec<LazyPage> {
         let mut rows = Vec::new();
         for land in self.lands() {
-            for errand in land.errands_after(None) {
+            for errand in land.parts().activities.errands_after(None) {
                 rows.extend(land.rows_for_errand(&errand));
                 rows.push(LazyPage::Documents(errand.id.player));
             }

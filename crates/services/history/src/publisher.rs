@@ -5,7 +5,6 @@ use crate::feed::Feed;
 use crate::retention::Retention;
 use crate::store::{Head, Row, Scores};
 use archive::{AppliedSlot, EventSink, Flush, Followed, Follower, Horizon, Lineage, Nodes, Replay, Workers};
-use land::Land;
 use paxos::Slot;
 use placement::{ClusterId, SKIPPED_SLOTS, ShardId};
 use std::collections::{BTreeMap, BTreeSet};
@@ -221,7 +220,11 @@ impl<'a> Publisher<'a> {
             level: world.shards().map(|(.., state)| state.level()).fold(head.level, FeatureLevel::max),
             ..head
         };
-        self.feed.rebase(head, gap.as_slice(), (lands.iter().copied().flat_map(Land::owners), hidden.collect()))?;
+        self.feed.rebase(
+            head,
+            gap.as_slice(),
+            (lands.iter().copied().flat_map(|land| land.fields().owners()), hidden.collect()),
+        )?;
         (self.follower, self.gap_since) = (Some(follower), None);
         Ok(())
     }
@@ -283,7 +286,9 @@ fn open_trades(world: &Replay) -> BTreeSet<ErrandId> {
     world
         .lands()
         .into_iter()
-        .flat_map(|land| land.errands_after(None).filter_map(|errand| land.transaction_of(errand.id)))
+        .flat_map(|land| {
+            land.parts().activities.errands_after(None).filter_map(|errand| land.activities().transaction_of(errand.id))
+        })
         .collect()
 }
 

@@ -154,7 +154,7 @@ impl Scene {
                 for (nth, field) in fields.iter().enumerate() {
                     land.apply(Millis(1), &format!("neighbour-{}", nth / 64).parse()?, &claim(*field));
                 }
-                let views: Vec<FieldView> = land.fields(&fields).collect();
+                let views: Vec<FieldView> = land.fields().batch(&fields).collect();
                 if path == Path::Pack { Prepared::Pack(views) } else { Prepared::Unpack(views.into_iter().collect()) }
             }
             Path::Terrain => Prepared::Terrain(Box::new(terrain)),
@@ -236,7 +236,7 @@ mod tests {
             scene.run(3);
             if let Prepared::Land { land, plant, fields, .. } = &scene.0 {
                 assert_eq!(fields.len() as u64, MOST - 3);
-                assert_eq!(land.owned_fields(), if *plant { MOST } else { 3 }, "{path:?}");
+                assert_eq!(land.parts().ownership.owned(), if *plant { MOST } else { 3 }, "{path:?}");
                 let done = land_of(&TerrainMap::new(land.seed()), 3, 32).unwrap();
                 assert!(done.iter().all(|field| land.field(*field).crop.is_some() == *plant), "{path:?}");
             }

@@ -98,7 +98,7 @@ impl Fingerprint {
     /// `None` before the shard's genesis.
     fn of(state: &State) -> Option<Self> {
         let (land, checksum) = (state.game()?.land(), state.checksum());
-        let (totals, owned) = (land.totals(), land.owned_fields());
+        let (totals, owned) = (land.parts().ledger.totals(), land.parts().ownership.owned());
         Some(Self { log_time: state.log_time(), totals, owned, level: state.level(), checksum })
     }
 }

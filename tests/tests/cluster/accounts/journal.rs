@@ -127,7 +127,7 @@ mod extended {
             self.slot = self.slot.next();
             let mut repeats = 0;
             for request in requests {
-                let lacking = |land: &Land| land.segments_for(request).find(|page| land.lacks_page(*page));
+                let lacking = |land: &Land| land.journal().segments_for(request).find(|page| land.lacks_page(*page));
                 while let Some(wanted) = lacking(&self.land) {
                     self.load(wanted);
                 }
@@ -136,7 +136,7 @@ mod extended {
                 repeats += usize::from(acted.repeated);
             }
 
-            self.land.take_changed_players();
+            self.land.notices().take_touched();
             if self.slot.0.is_multiple_of(BATCHES_PER_CHECKPOINT) {
                 self.checkpoint();
             }
@@ -169,7 +169,7 @@ mod extended {
 
         fn audit(&mut self, player: Option<PlayerName>) -> usize {
             loop {
-                match self.land.journal(JournalFilter { player, limit: 200, ..JournalFilter::default() }) {
+                match self.land.journal().latest(JournalFilter { player, limit: 200, ..JournalFilter::default() }) {
                     Ok(entries) => return entries.len(),
                     Err(missing) => missing.into_iter().for_each(|wanted| self.load(wanted)),
                 }
@@ -194,7 +194,7 @@ mod extended {
             let deltas =
                 [Self::delta(SHARD, self.slot, &mut self.land), Self::delta(ShardId(2), self.slot, &mut child)];
             must(self.pages.split(&deltas[0], &deltas[1], 1, PageSplit { rule: None, homes: &homes, cut: &cut }));
-            child.journal_len()
+            child.parts().journal.len()
         }
 
         fn timed<T>(&mut self, what: &str, work: impl FnOnce(&mut Self) -> T) -> T {
@@ -206,7 +206,7 @@ mod extended {
                 began.elapsed().as_secs_f64(),
                 cpu() - cpu_before,
                 self.loads - loads,
-                self.land.journal_len(),
+                self.land.parts().journal.len(),
                 self.land.heap_bytes() >> 20,
                 memory_mib(std::process::id(), "VmRSS"),
                 memory_mib(std::process::id(), "VmHWM"),
@@ -253,7 +253,7 @@ mod extended {
             });
         }
         replica.checkpoint();
-        let (entries, file_mib) = (replica.land.journal_len(), must(fs::metadata(&path)).len() >> 20);
+        let (entries, file_mib) = (replica.land.parts().journal.len(), must(fs::metadata(&path)).len() >> 20);
         let index_bytes = replica.land.heap_bytes() - replica.land.loaded_bytes() - without_journal;
         let per_entry = replica.segment_bytes_written / (93 * grants.len());
         println!("index {} MiB, file {file_mib} MiB, {per_entry} bytes written for each entry", index_bytes >> 20);
@@ -266,6 +266,6 @@ mod extended {
         assert_eq!(replica.timed("a player's audit log", |replica| replica.audit(Some(player(7)))), 90);
         let moved = replica.timed("split", Replica::split);
         replica.restart();
-        assert_eq!(replica.land.journal_len() + moved, entries);
+        assert_eq!(replica.land.parts().journal.len() + moved, entries);
     }
 }

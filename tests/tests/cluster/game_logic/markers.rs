@@ -134,6 +134,7 @@ fn write_delete_and_search(name: &str, options: &str) {
 
     let (sid, scrat) = (farmer(&cluster), Api::enter(&cluster, N1, "scrat"));
     let studio = Api::holding(&cluster, N1, &cluster.cli().json("cluster token --operator", 0));
+    assert_export_has_the_declared_members(&studio);
     let listed = ERASED.iter().map(|row| row.0).chain(NOT_ERASED.iter().flat_map(|words| words.split_whitespace()));
     let with_body = operations(&studio).into_iter().filter(|(.., it)| it.get("requestBody").is_some());
     let with_body: BTreeSet<String> =
@@ -192,4 +193,12 @@ fn a_line_that_is_reported_after_its_authors_deletion_does_not_reach_sql() {
     // The service began after the writes, so it has stored no earlier event with a marker.
     let events = must(database.sql("SELECT events::text FROM icefarm.events"));
     assert!(events.contains("deleted") && markers_in(&events).is_empty(), "{events}");
+}
+
+/// Each part of a land names the members of an export that show it. The others come from the history service, or describe the export.
+fn assert_export_has_the_declared_members(api: &Api) {
+    let schema = api.get("/openapi.json").expect(200)["components"]["schemas"]["PlayerExport"].take();
+    let members = schema["properties"].as_object().expect("an export is an object").keys().map(String::as_str);
+    let declared = land::exported_members().chain(["events", "cheers", "scores", "outcome", "missing"]);
+    assert_eq!(members.collect::<BTreeSet<_>>(), declared.collect());
 }

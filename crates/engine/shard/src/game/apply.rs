@@ -3,6 +3,7 @@
 use super::{Channel, Game, Input, ShardSlot};
 use actions::{Acted, ActionOutcome};
 use intershard::{Asker, Concluded, Mark, Payment, Run};
+use land::Touched;
 use paxos::Slot;
 use placement::ShardId;
 use primitives::{Bucket, Cheer, FieldId, Millis, PlayerName};
@@ -91,24 +92,24 @@ impl Game {
             let Input::Write(Envelope::Command(ticket, Command::Claim { .. })) = input else { return None };
             Some(&ticket.player)
         };
-        self.0.prefetch_claimants(inputs.clone().filter_map(claimant));
-        self.0.prefetch_index(inputs.flat_map(Input::estate_reports));
+        self.0.parts().ownership.prefetch(inputs.clone().filter_map(claimant));
+        self.0.parts().estate_index.prefetch(inputs.flat_map(Input::estate_reports).map(|report| &report.player));
     }
 
     /// Appends the events that are reported once for each slot.
     pub(crate) fn end_slot(&mut self, events: &mut Vec<Event>) {
-        events.extend(self.0.take_changed_players().into_iter().map(Topic::Player).map(Event::RecordChanged));
-        events.extend(self.0.take_changed_documents().into_iter().map(Event::DocumentsChanged));
-        events.extend(self.0.take_changed_shared().into_iter().map(Topic::Shared).map(Event::RecordChanged));
-        events.extend(self.0.take_changed_channels().into_iter().map(Topic::Channel).map(Event::RecordChanged));
-        let fields = self.0.take_changed_fields().into_iter();
-        events.extend(fields.map(|field| Event::FieldChanged(FieldChange { field, shift: None })));
+        let Touched { players, documents, shared, channels, fields } = self.0.notices().take_touched();
+        events.extend(players.into_iter().map(Topic::Player).map(Event::RecordChanged));
+        events.extend(documents.into_iter().map(Event::DocumentsChanged));
+        events.extend(shared.into_iter().map(Topic::Shared).map(Event::RecordChanged));
+        events.extend(channels.into_iter().map(Topic::Channel).map(Event::RecordChanged));
+        events.extend(fields.into_iter().map(|field| Event::FieldChanged(FieldChange { field, shift: None })));
     }
 
     /// Applies `input` at log time `now`, and appends its events. [Its pages](Game::missing_to_apply) must be in memory.
     pub(crate) fn apply(&mut self, now: Millis, input: Input<'_>, events: &mut Vec<Event>) -> Output {
         let output = self.dispatch(now, input, events);
-        self.0.take_side_payments().for_each(|channel| events.push(Event::PaymentDue(channel)));
+        self.0.notices().take_side_payments().for_each(|channel| events.push(Event::PaymentDue(channel)));
         output
     }
 
@@ -121,34 +122,34 @@ impl Game {
                 self.command(now, ticket, command, Some(*verdict), events)
             }
             Input::Payment(payment) => {
-                land.receive_at(now, payment);
+                land.accounts_mut().receive_at(now, payment);
                 Output::Received(*payment)
             }
             Input::PaymentAck(bucket, player, seq) => {
-                land.settle(bucket, player, seq);
+                land.accounts_mut().settle(bucket, player, seq);
                 events.push(Event::PaymentDue((bucket, *player)));
                 Output::Nothing
             }
             Input::Estate(_) | Input::Estates(_) => {
-                let changed = input.estate_reports().iter().filter(|report| land.index_estate(report));
+                let changed = input.estate_reports().iter().filter(|report| land.estates_mut().index_estate(report));
                 events.extend(changed.map(|report| Event::RecordChanged(Topic::Player(report.player))));
                 Output::Indexed
             }
             Input::EstateAcks(ids) => {
-                land.acknowledge_estates(ids);
+                land.estates_mut().acknowledge_estates(ids);
                 Output::Nothing
             }
             Input::EstateAck(report) => {
-                land.acknowledge_estate(report);
+                land.estates_mut().acknowledge_estate(report);
                 Output::Nothing
             }
             Input::Backfill(chunk) => {
-                land.backfill(chunk);
+                land.estates_mut().backfill(chunk);
                 Output::Nothing
             }
             Input::Errand(errand) => land.run(now, errand).map_or(Output::Nothing, |run| ran(run, events)),
             Input::Report(report, at) => concluded(land.conclude(report, mark(at)), events),
-            Input::Abort(id) => concluded(land.give_up(*id), events),
+            Input::Abort(id) => concluded(land.activities_mut().give_up(*id), events),
             Input::Write(Envelope::Action(call)) => {
                 let (acted, effects) = land.act(now, &call.request);
                 events.extend(
@@ -165,7 +166,7 @@ impl Game {
             }
             Input::Write(Envelope::Cheer(cheer)) => {
                 events.push(Event::Cheered(cheer.field));
-                Output::Cheered(*cheer, land.cheer(cheer))
+                Output::Cheered(*cheer, land.fields_mut().cheer(cheer))
             }
         }
     }

@@ -32,8 +32,14 @@ impl Game {
 
     /// Totals over the whole state, which the game maintains incrementally.
     pub(crate) fn checksum_totals(&self) -> [u64; 5] {
-        let totals = self.0.totals();
-        [self.0.owned_fields(), totals.wallets.0, totals.in_flight.0, totals.accruing.0, self.0.wallets_digest()]
+        let totals = self.0.parts().ledger.totals();
+        [
+            self.0.parts().ownership.owned(),
+            totals.wallets.0,
+            totals.in_flight.0,
+            totals.accruing.0,
+            self.0.parts().ledger.wallets().digest(),
+        ]
     }
 }
 

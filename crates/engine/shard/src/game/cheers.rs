@@ -55,12 +55,12 @@ impl Game {
         match Covered::by(query) {
             Covered::Fields(fields) => {
                 for &field in fields {
-                    counts.extend((counts.of(field) == 0).then(|| (field, self.0.cheers(field))));
+                    counts.extend((counts.of(field) == 0).then(|| (field, self.0.fields().cheers(field))));
                 }
             }
-            Covered::Rect(rect) => counts.extend(self.0.cheers_in(rect)),
+            Covered::Rect(rect) => counts.extend(self.0.fields().cheers_in(rect)),
         }
-        counts.extend(undecided.iter().filter(|cheer| !self.0.has_cheer(cheer)).map(|cheer| (cheer.field, 1)));
+        counts.extend(undecided.iter().filter(|cheer| !self.0.fields().has_cheer(cheer)).map(|cheer| (cheer.field, 1)));
         counts
     }
 
@@ -73,13 +73,16 @@ impl Game {
     /// The count of `field`, with its `undecided` cheers; `None` if its chunk is not in memory.
     pub fn cheers_of(&self, field: FieldId, undecided: &[Cheer]) -> Option<u32> {
         let count = || {
-            undecided.iter().filter(|cheer| !self.0.has_cheer(cheer)).fold(self.0.cheers(field), |count, _| count + 1)
+            undecided
+                .iter()
+                .filter(|cheer| !self.0.fields().has_cheer(cheer))
+                .fold(self.0.fields().cheers(field), |count, _| count + 1)
         };
         (!self.is_evicted(field.chunk())).then(count)
     }
 
     /// The count of the field of `cheer`, if the cheer is known to be applied.
     pub(crate) fn applied_cheer(&self, cheer: &Cheer) -> Option<u32> {
-        self.cheers_of(cheer.field, &[]).filter(|_| self.0.has_cheer(cheer))
+        self.cheers_of(cheer.field, &[]).filter(|_| self.0.fields().has_cheer(cheer))
     }
 }

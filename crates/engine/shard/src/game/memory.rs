@@ -12,7 +12,7 @@ impl Game {
         if let Envelope::Action(call) = envelope
             && let Action::Bind(id @ BindingId::Name(_), binding) = call.request.action
         {
-            return self.0.binding(id).is_none().then(|| Bucket::of_player(seed, &binding.player));
+            return self.0.bindings().binding(id).is_none().then(|| Bucket::of_player(seed, &binding.player));
         }
 
         // Only the call's conditions tell.
@@ -29,11 +29,11 @@ impl Game {
         }
 
         match envelope {
-            Envelope::Command(ticket, Command::Register) => land.account(&ticket.player).is_none(),
+            Envelope::Command(ticket, Command::Register) => land.accounts().account(&ticket.player).is_none(),
             Envelope::Action(call) => {
                 let action = &call.request.action;
-                matches!(action, Action::Enrol(player, _) if land.account(player).is_none())
-                    || matches!(action, Action::Bind(id @ BindingId::Name(_), _) if land.binding(*id).is_none())
+                matches!(action, Action::Enrol(player, _) if land.accounts().account(player).is_none())
+                    || matches!(action, Action::Bind(id @ BindingId::Name(_), _) if land.bindings().binding(*id).is_none())
             }
             Envelope::Command(..) | Envelope::Guarded(..) | Envelope::Cheer(_) => false,
         }

@@ -84,25 +84,25 @@ impl Game {
     pub(crate) fn due_actions(&self, now: Millis) -> impl Iterator<Item = ActionRequest> {
         let expiries =
             self.access().overdue(now).map(|player| own("expire", Action::Access(AccessChange::Expire(player))));
-        expiries.chain(self.0.lapsed().map(|(player, chunk)| own("lapse", Action::Lapse(player, chunk))))
+        expiries.chain(self.0.fields().lapsed().map(|(player, chunk)| own("lapse", Action::Lapse(player, chunk))))
     }
 
     /// The log time from which an action may be due, unless only a tick can make one due.
     pub(crate) fn next_due(&self) -> Option<Millis> {
-        self.0.lapsed().next().map(|_| Millis(0)).or_else(|| self.access().next_deadline())
+        self.0.fields().lapsed().next().map(|_| Millis(0)).or_else(|| self.access().next_deadline())
     }
 
     /// Whether an action can become due while nothing arrives.
     pub(crate) fn has_timers(&self) -> bool {
         self.rules().mechanics.lapses_after_h.is_some()
             || self.access().next_deadline().is_some()
-            || self.0.needs_sweeps()
+            || self.0.channels().needs_sweeps()
     }
 
     /// The ticks and the version of the rules, each change of which calls for a sweep; `None` if the game needs none.
     #[inline]
     pub(crate) fn sweep_epoch(&self) -> Option<(u64, u32)> {
-        self.0.needs_sweeps().then(|| (self.0.ticks(), self.rules().version))
+        self.0.channels().needs_sweeps().then(|| (self.0.parts().journal.ticks(), self.rules().version))
     }
 
     /// Takes a step of the search for expired lines and for those of deleted players. Returns the actions that erase them, and the step's
@@ -114,7 +114,7 @@ impl Game {
         now: Millis,
         access: &AccessList,
     ) -> (impl Iterator<Item = ActionRequest> + use<>, usize) {
-        let step = self.0.sweep(sweep, stored, now, &|player| access.standing(player).status.is_deleted());
+        let step = self.0.channels().sweep(sweep, stored, now, &|player| access.standing(player).status.is_deleted());
         (step.purges.into_iter().map(|purge| own("purge", Action::Purge(Box::new(purge)))), step.cost)
     }
 
@@ -132,7 +132,7 @@ impl Game {
 
     /// The number of entries in the journal.
     pub fn journal_len(&self) -> usize {
-        self.0.journal_len()
+        self.0.parts().journal.len()
     }
 
     /// The rules in force.
@@ -142,12 +142,12 @@ impl Game {
 
     /// The number of owned fields, which is the shard's size for placement.
     pub fn owned_fields(&self) -> u64 {
-        self.0.owned_fields()
+        self.0.parts().ownership.owned()
     }
 
     /// The chunks with owned fields, and how many each has.
     pub(crate) fn owned_by_chunk(&self) -> impl Iterator<Item = (ChunkId, u16)> {
-        self.0.owned_by_chunk()
+        self.0.parts().ownership.by_chunk()
     }
 
     /// The whole game state, for checkers and offline tools. The engine does not use it.
@@ -162,7 +162,7 @@ impl Game {
 
     /// The acorns that recoveries have booked here: those that appeared, and those that went missing.
     pub fn unaccounted(&self) -> (u64, u64) {
-        let totals = self.0.totals();
+        let totals = self.0.parts().ledger.totals();
         (totals.surplus.0, totals.missing.0)
     }
 }

@@ -128,7 +128,7 @@ impl Game {
             Input::Write(envelope) => {
                 let mut pages = pages_for(envelope.target());
                 if let Envelope::Action(call) = envelope {
-                    pages.extend(self.0.segments_for(&call.request));
+                    pages.extend(self.0.journal().segments_for(&call.request));
                 }
                 pages
             }

@@ -89,44 +89,46 @@ impl Game {
         let is_deleted = |player| access.is_some_and(|list| list.standing(player).status.is_deleted());
         Ok(match query {
             Query::Field(field) => Reply::Field(land.field(*field)),
-            Query::Fields(fields) => Reply::Fields(land.fields(fields).collect()),
-            Query::View(rect) => Reply::View(land.fields_in(*rect, holds).into_iter().collect()),
+            Query::Fields(fields) => Reply::Fields(land.fields().batch(fields).collect()),
+            Query::View(rect) => Reply::View(land.fields().fields_in(*rect, holds).into_iter().collect()),
             Query::Changes { rect, .. } => Reply::Changes(match changed {
                 Some(fields) => fields.into_iter().map(|field| land.field(field)).collect(),
-                None => land.touched_in(*rect, holds).into_iter().collect(),
+                None => land.fields().touched_in(*rect, holds).into_iter().collect(),
             }),
             Query::Cheers(_) => Reply::Cheers,
             Query::Player(player) => Reply::Player(land.player(player)),
-            Query::Account(player) => Reply::Account(land.account(player)),
-            Query::Purse(player, dues) => Reply::Purse(land.player(player), land.lacks(player, dues)),
+            Query::Account(player) => Reply::Account(land.accounts().account(player)),
+            Query::Purse(player, dues) => Reply::Purse(land.player(player), land.accounts().lacks(player, dues)),
             Query::Holdings(player) => Reply::Holdings(self.holdings(player)),
-            Query::Dues(player) => Reply::Dues(land.holdings(player).0, land.dues(player)),
-            Query::Estate(player) => Reply::Estate(land.estate(player).to_vec()),
-            Query::Census(block) => Reply::Census(land.census(*block)),
-            Query::Trades(player) => Reply::Trades(land.trades(player, now)),
+            Query::Dues(player) => Reply::Dues(land.fields().holdings(player).0, land.accounts().dues(player)),
+            Query::Estate(player) => Reply::Estate(land.parts().ownership.chunks_of(player).to_vec()),
+            Query::Census(block) => Reply::Census(land.fields().census(*block)),
+            Query::Trades(player) => Reply::Trades(land.activities().trades(player, now)),
             Query::Record(query) => Reply::Record(Box::new(match **query {
                 RecordQuery::Standing(player) => RecordReply::Standing(land.access().standing(player)),
                 RecordQuery::Profile(player) => {
-                    RecordReply::Profile(land.account(&player), land.links(&player).to_vec())
+                    RecordReply::Profile(land.accounts().account(&player), land.accounts().links(&player).to_vec())
                 }
-                RecordQuery::Progress(player) => RecordReply::Progress(land.progress(&player)),
+                RecordQuery::Progress(player) => RecordReply::Progress(land.accounts().progress(&player)),
                 RecordQuery::Player(player) => RecordReply::Player(land.player_state(&player, now)),
-                RecordQuery::Documents(selection, reader) => {
-                    land.read_documents(selection, reader).map_or_else(RecordReply::Rejected, RecordReply::Documents)
-                }
-                RecordQuery::Shared(id) => RecordReply::Shared(land.shared_state(id)),
+                RecordQuery::Documents(selection, reader) => land
+                    .documents()
+                    .read_documents(selection, reader)
+                    .map_or_else(RecordReply::Rejected, RecordReply::Documents),
+                RecordQuery::Shared(id) => RecordReply::Shared(land.documents().shared_state(id)),
                 RecordQuery::List(first, limit) => {
-                    RecordReply::List(land.list_documents(first, limit, last).map_err(BTreeSet::from_iter)?)
+                    RecordReply::List(land.documents().list_documents(first, limit, last).map_err(BTreeSet::from_iter)?)
                 }
                 RecordQuery::Lines(channel, after, reader) => land
+                    .channels()
                     .read_lines(now, &channel, after, reader, &is_deleted)
                     .map_or_else(RecordReply::Rejected, RecordReply::Lines),
-                RecordQuery::Channel(id, after) => {
-                    RecordReply::Channel(land.channel_state(now, id, after, &is_deleted).map_err(BTreeSet::from_iter)?)
-                }
-                RecordQuery::Binding(id) => RecordReply::Binding(land.binding(id)),
+                RecordQuery::Channel(id, after) => RecordReply::Channel(
+                    land.channels().channel_state(now, id, after, &is_deleted).map_err(BTreeSet::from_iter)?,
+                ),
+                RecordQuery::Binding(id) => RecordReply::Binding(land.bindings().binding(id)),
                 RecordQuery::Journal(_, filter) => {
-                    RecordReply::Journal(land.journal(filter).map_err(BTreeSet::from_iter)?, last)
+                    RecordReply::Journal(land.journal().latest(filter).map_err(BTreeSet::from_iter)?, last)
                 }
             })),
         })
@@ -138,19 +140,25 @@ impl Game {
     pub(crate) fn is_undecided(&self, query: &Query, Slot(by): Slot, may_wait: bool) -> bool {
         let land = &self.0;
         match query {
-            Query::Field(field) => land.is_undecided(*field, by),
-            Query::Fields(fields) => fields.iter().any(|field| land.is_undecided(*field, by)),
-            Query::View(rect) => land.has_undecided(*rect, by),
-            Query::Holdings(player) | Query::Dues(player) | Query::Estate(player) => land.is_undecided_for(player, by),
-            Query::Trades(player) => may_wait && land.is_trading(player),
+            Query::Field(field) => land.parts().histories.intents().contains_as_of(*field, by),
+            Query::Fields(fields) => {
+                fields.iter().any(|field| land.parts().histories.intents().contains_as_of(*field, by))
+            }
+            Query::View(rect) => land.parts().histories.intents().any_in_rect(*rect, by),
+            Query::Holdings(player) | Query::Dues(player) | Query::Estate(player) => {
+                land.parts().histories.intents().any_of_player(player, by)
+            }
+            Query::Trades(player) => may_wait && land.activities().is_trading(player),
             // The second part of a change may be visible already.
             Query::Record(query) => match **query {
                 RecordQuery::Documents(Selection::One(Holder::Player(player), name), _) => {
-                    land.is_locked(&player, name)
+                    land.activities().is_locked(&player, name)
                 }
-                RecordQuery::Documents(Selection::One(Holder::Field(field), _), _) => land.is_undecided(field, by),
+                RecordQuery::Documents(Selection::One(Holder::Field(field), _), _) => {
+                    land.parts().histories.intents().contains_as_of(field, by)
+                }
                 RecordQuery::Documents(Selection::Player(player), _) | RecordQuery::Player(player) => {
-                    may_wait && land.has_locks(&player)
+                    may_wait && land.activities().has_locks(&player)
                 }
                 RecordQuery::Documents(Selection::Estate(..) | Selection::One(Holder::Key(_), _), _)
                 | RecordQuery::Shared(_)
@@ -176,16 +184,16 @@ impl Game {
 
     /// The public documents of a chunk in memory; perhaps only those of the fields at these `offsets`.
     pub fn public_documents(&self, chunk: ChunkId, offsets: Option<&BTreeSet<u16>>) -> Vec<Document> {
-        self.0.public_documents(chunk, offsets)
+        self.0.documents().public_documents(chunk, offsets)
     }
 
     /// What `player` holds in this shard; `None` while an unresolved transaction could change that.
     pub fn committed_holdings(&self, player: &PlayerName) -> Option<Holdings> {
-        (!self.0.is_undecided_for(player, u64::MAX)).then(|| self.holdings(player))
+        (!self.0.parts().histories.intents().any_of_player(player, u64::MAX)).then(|| self.holdings(player))
     }
 
     fn holdings(&self, player: &PlayerName) -> Holdings {
-        let (fields, pending) = self.0.holdings(player);
+        let (fields, pending) = self.0.fields().holdings(player);
         Holdings { fields, pending }
     }
 }

@@ -134,7 +134,7 @@ fn the_cost_of_a_query_is_its_fields_and_the_chunks_looked_at() {
     }
     let corner = FieldId::new(0, 0).unwrap();
     let owned = fields.len();
-    assert_eq!(solo.replica.state().game().unwrap().land().owned_fields(), owned as u64);
+    assert_eq!(solo.replica.state().game().unwrap().land().parts().ownership.owned(), owned as u64);
     assert!(owned > 3);
     let rect = |w| Rect::new(corner, w, 1).unwrap();
     let empty = Rect::new(FieldId::new(0, 640).unwrap(), 130, 1).unwrap();

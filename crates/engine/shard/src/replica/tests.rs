@@ -70,7 +70,7 @@ fn a_duplicate_ack_is_proposed_once() {
     let proposed = solo.effects.iter().rfind(|effect| matches!(effect, Effect::Proposed { .. }));
     assert!(matches!(proposed, Some(Effect::Proposed { items: 1 })), "{proposed:?}");
     assert_eq!(solo.chosen(), before.next());
-    assert_eq!(solo.replica.state().game().unwrap().land().payments().next(), None);
+    assert_eq!(solo.replica.state().game().unwrap().land().accounts().payments().next(), None);
 }
 
 #[test]
@@ -193,7 +193,7 @@ fn the_report_matches_the_replica() {
     assert_eq!((report.chosen, report.applied, report.checkpointed), (applied, applied, checkpointed));
     assert_eq!((report.fields, report.configuration, report.voters, report.standbys), (3, 0, vec![ME], vec![]));
     assert_eq!((solo.replica.me(), report.ballot), (ME, solo.replica.paxos().promised()));
-    assert_eq!(solo.replica.chunk_bytes(), solo.replica.state().game().unwrap().land().chunk_bytes());
+    assert_eq!(solo.replica.chunk_bytes(), solo.replica.state().game().unwrap().land().parts().chunks.resident_bytes());
 }
 
 #[test]
@@ -538,7 +538,7 @@ fn land_lapses_in_a_shard_that_gets_no_requests() {
     rules.mechanics.lapses_after_h = Some(2);
     solo.replica.adopt(Some(&rules));
     solo.claim(named("sid"), claimable().next().unwrap());
-    let owned = |solo: &Solo| solo.replica.state().game().unwrap().land().owned_fields();
+    let owned = |solo: &Solo| solo.replica.state().game().unwrap().land().parts().ownership.owned();
     assert_eq!(owned(&solo), 1);
     for _ in 0..8 {
         if owned(&solo) > 0 {

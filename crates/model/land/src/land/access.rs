@@ -1,8 +1,7 @@
 //! The rules of the [access list](primitives::access): bans, revocations, removals of logins and deletions.
 
-use super::Land;
 use super::actions::ActionResult;
-use crate::page::{PageError, PageKey};
+use super::notices::Notices;
 use crate::parts::access::AccessRecords;
 use actions::{AccessChange, ActionOutcome, ActionRejection, MAX_TERM_DAYS, PruneStep};
 use primitives::standing::{Deadline, LoginRemoval};
@@ -11,42 +10,31 @@ use world::{AccountStatus, EventKind, FeatureLevel, LoginId, Millis, PlayerName,
 
 const HOUR_MS: u64 = 3_600_000;
 
-impl Land {
-    /// The access list; empty unless this land has [its bucket](actions::ACCESS_BUCKET).
-    pub fn access(&self) -> &AccessList {
-        self.parts.access.list()
-    }
-
-    /// Adds a record to the access list, unless a later one supersedes it.
-    pub fn insert_access(&mut self, record: AccessRecord) {
-        self.parts.access.insert(record);
-    }
-
-    /// Decodes the page of a [`PageKey::Access`].
-    pub fn access_record(key: PageKey, page: &[u8]) -> Result<AccessRecord, PageError> {
-        AccessRecords::decode(key, page)
-    }
-
-    pub(super) fn change_access(&mut self, now: Millis, change: AccessChange) -> ActionResult {
-        let seq = self.access().next_seq(now);
-        let Some(player) = change.player() else {
-            if let Some(entry) = token_entry(self.access(), change) {
-                self.insert_access(AccessRecord { seq, entry });
-            }
-            return Ok(ActionOutcome::Done);
-        };
-
-        let before = self.access().standing(player);
-        let mut draft = Draft { player, standing: before, seq, now: self.access().clocks(now), level: self.level };
-        // A record is added even if it changes nothing: after a recovery, the nodes' copies may have a record that this list has lost.
-        if draft.apply(change)? {
-            for kind in events_between(&before, &draft.standing) {
-                self.emit(|_| WorldEvent::of(kind, player));
-            }
-            self.insert_access(AccessRecord { seq, entry: AccessEntry::Player(player, draft.standing) });
+/// Applies a change of the access list at log time `now`.
+pub(super) fn apply(
+    records: &mut AccessRecords,
+    notices: &mut Notices,
+    level: FeatureLevel,
+    now: Millis,
+    change: AccessChange,
+) -> ActionResult {
+    let list = records.list();
+    let seq = list.next_seq(now);
+    let Some(player) = change.player() else {
+        if let Some(entry) = token_entry(list, change) {
+            records.insert(AccessRecord { seq, entry });
         }
-        Ok(ActionOutcome::Standing(draft.standing))
+        return Ok(ActionOutcome::Done);
+    };
+
+    let before = list.standing(player);
+    let mut draft = Draft { player, standing: before, seq, now: list.clocks(now), level };
+    // A record is added even if it changes nothing: after a recovery, the nodes' copies may have a record that this list has lost.
+    if draft.apply(change)? {
+        events_between(&before, &draft.standing).for_each(|kind| notices.emit(|| WorldEvent::of(kind, player)));
+        records.insert(AccessRecord { seq, entry: AccessEntry::Player(player, draft.standing) });
     }
+    Ok(ActionOutcome::Standing(draft.standing))
 }
 
 /// A player's next record.

@@ -2,8 +2,8 @@
 
 use super::Land;
 use super::Parts;
-use super::accounts::forgotten_buckets;
 use super::channels::{channels_on, list_of_readers};
+use super::deletion::forgotten_buckets;
 use crate::page::{LazyPage, PageError, PageKey};
 use intershard::{Errand, Report, Site};
 use world::rules::logic::GameLogic;
@@ -41,23 +41,15 @@ impl Land {
         if self.parts.chunks.is_stored(chunk) { Readiness::Stored } else { Readiness::Ready }
     }
 
-    /// Marks a resident chunk as used, so that it is not evicted while a command or read waits for other chunks.
-    pub fn keep(&self, chunk: ChunkId) {
-        self.parts.chunks.keep(chunk);
-    }
-
     /// Brings a stored chunk into memory. A page that arrives twice or late changes nothing.
     pub fn load_chunk(&mut self, chunk: ChunkId, page: &[u8]) -> Result<(), PageError> {
-        self.parts.chunks.load(chunk, page, &self.rules)
+        self.parts.chunks.load(chunk, page, &self.env.rules)
     }
 
-    /// Whether a page must be loaded before it is used. If not, it is [kept](Land::keep).
+    /// Whether a page must be loaded before it is used. If not, it is marked as used, so that it stays while the others are loaded.
     pub fn lacks_page(&self, page: LazyPage) -> bool {
         match page {
-            LazyPage::Chunk(chunk) => {
-                self.keep(chunk);
-                self.parts.chunks.is_stored(chunk)
-            }
+            LazyPage::Chunk(chunk) => self.parts.chunks.lacks(chunk),
             LazyPage::Journal(id) => self.parts.journal.segments().is_stored(id),
             row => self.parts.lacks_row(row),
         }
@@ -96,23 +88,20 @@ impl Land {
 
         // All other kinds give up the same fraction.
         let excess = self.loaded_bytes().saturating_sub(target);
-        let total = (self.chunk_bytes() + self.parts.row_bytes(self.level)).max(1);
+        let total = (self.parts.chunks.resident_bytes() + self.parts.row_bytes(self.env.level)).max(1);
         let share = |loaded: usize| {
             usize::try_from((loaded as u128 * excess as u128).div_ceil(total as u128)).unwrap_or(loaded)
         };
-        evicted += self.parts.evict_rows(share, self.level);
+        evicted += self.parts.evict_rows(share, self.env.level);
         let chunks = &mut self.parts.chunks;
         evicted + chunks.evict_down_to(chunks.resident_bytes().saturating_sub(share(chunks.resident_bytes())))
     }
 
-    /// The size of the chunks in memory, in bytes; a chunk that has changed since the last checkpoint counts as it was then.
-    pub fn chunk_bytes(&self) -> usize {
-        self.parts.chunks.resident_bytes()
-    }
-
     /// The size of the [lazy pages](LazyPage) that eviction can free, in bytes.
     pub fn loaded_bytes(&self) -> usize {
-        self.chunk_bytes() + self.parts.journal.segments().loaded_bytes() + self.parts.row_bytes(self.level)
+        self.parts.chunks.resident_bytes()
+            + self.parts.journal.segments().loaded_bytes()
+            + self.parts.row_bytes(self.env.level)
     }
 
     /// How many they are.
@@ -120,17 +109,9 @@ impl Land {
         self.parts.chunks.resident().len() + self.parts.journal.segments().loaded() + self.parts.loaded_rows()
     }
 
-    /// The chunks in memory.
-    pub fn resident(&self) -> impl Iterator<Item = ChunkId> {
-        self.parts.chunks.resident()
-    }
-}
-
-/// Pages are loaded before a whole batch is applied, so they must follow from the input and the rules alone.
-impl Land {
     /// The pages for a request with this `target`, if the rules then have this `logic`.
     pub fn pages_for(&self, target: Target<'_>, logic: &GameLogic) -> Vec<LazyPage> {
-        let lines = |channel: ChannelAddress| LazyPage::Lines(channel.id(self.seed));
+        let lines = |channel: ChannelAddress| LazyPage::Lines(channel.id(self.env.seed));
         match target {
             Target::Player(player, wanted) => {
                 let mut pages = Vec::new();
@@ -162,7 +143,7 @@ impl Land {
     pub fn rows_for_errand(&self, errand: &Errand) -> impl Iterator<Item = LazyPage> + use<> {
         let site = errand.chore.site();
         let activity = if let Site::Home(player) = site { Some(LazyPage::Activity(player)) } else { None };
-        std::iter::once(LazyPage::History(site.bucket(self.seed), errand.id.player)).chain(activity)
+        std::iter::once(LazyPage::History(site.bucket(self.env.seed), errand.id.player)).chain(activity)
     }
 
     /// The row for [`Land::conclude`]. An activity that waits for a report is never evicted.

@@ -5,13 +5,14 @@
 //! the player's part. The second shard locks nothing, and waits for no lock of a change, so there are no deadlocks.
 
 use super::Land;
+use super::borrows::ActivitiesRef;
 use super::errand_sender::TIME_TO_LIVE;
+use crate::page::LazyPage;
 use crate::parts::activities::{PendingErrand, PlayerActivity, PreparedChange};
 use actions::{Acted, ActionOutcome, ActionRejection, ActionRequest};
 use intershard::{Asker, Chore};
-use world::counters::{self, AdditionFault};
 use world::play::spending;
-use world::rules::logic::{Access, HolderKind};
+use world::rules::logic::Access;
 use world::{
     Acorns, CallAnswer, Cause, Change, Changed, CollectionName, Edit, ErrandId, EventKind, FeatureLevel, FieldPart,
     Holder, Json, Millis, OtherPart, Outcome, PlayerName, Rejection, WorldEvent,
@@ -29,7 +30,6 @@ struct Sender {
     cause: Option<Box<Cause>>,
 }
 
-/// The three ways in.
 impl Land {
     /// Applies a player's change of the player's own documents.
     pub(super) fn edit(
@@ -39,7 +39,7 @@ impl Land {
         player: PlayerName,
         change: &Change,
     ) -> Result<Outcome, Rejection> {
-        let logic = &self.rules.mechanics.logic;
+        let logic = &self.env.rules.mechanics.logic;
         let is_forbidden = |edit: &&Edit| logic.collection(edit.collection).is_some_and(|it| it.write != Access::Owner);
         if let Some(edit) = change.edits().find(is_forbidden) {
             return Err(Rejection::Forbidden { collection: edit.collection });
@@ -62,7 +62,7 @@ impl Land {
         answer: &CallAnswer,
     ) -> Result<Outcome, Rejection> {
         let (result, change) = answer.content().ok_or(Rejection::Refused)?;
-        let max = self.rules.mechanics.logic.max_call_grant;
+        let max = self.env.rules.mechanics.logic.max_call_grant;
         if change.grant > max {
             return Err(Rejection::GrantTooHigh { max });
         }
@@ -83,9 +83,9 @@ impl Land {
     ) -> Result<ActionOutcome, ActionRejection> {
         let outcome = match (player, &change.field, &change.other) {
             (Some(player), ..) => {
-                self.open_wallet(player)?;
+                self.accounts().open_wallet(player)?;
                 let request = change.second_holder().map(|_| request.journalled());
-                let origin = request.as_ref().filter(|_| self.level >= FeatureLevel::SIXTH);
+                let origin = request.as_ref().filter(|_| self.env.level >= FeatureLevel::SIXTH);
                 let cause = origin.map(|request| Box::new(Cause::Action(request.into())));
                 self.begin_change(now, player, change, Sender { request, cause, ..Sender::default() })
             }
@@ -96,39 +96,12 @@ impl Land {
         action_outcome(outcome.unwrap_or_else(Outcome::Rejected))
     }
 
-    /// The answer to a service's request whose key belongs to a change that is still under way.
-    pub(super) fn repeat_pending_change(&self, player: PlayerName, request: &ActionRequest) -> Option<Acted> {
-        let (number, earlier) = self.prepared_changes(&player).find_map(|(number, prepared)| {
-            Some((number, prepared.request.as_ref().filter(|earlier| earlier.key == request.key)?))
-        })?;
-
-        // Whatever its arguments, the request waits for the first outcome. Replicas of level 4 compare checksums of the rejection.
-        let repeated = self.level >= FeatureLevel::FIFTH || earlier.action == request.action.journalled();
-        let outcome = repeated.then_some(ActionOutcome::UnderWay(ErrandId { player, number }));
-        Some(Acted::new(outcome.ok_or(ActionRejection::KeyReused), repeated))
-    }
-}
-
-/// The player's shard.
-impl Land {
-    /// Whether a change that waits for its second shard has locked this document.
-    pub fn is_locked(&self, player: &PlayerName, collection: CollectionName) -> bool {
-        self.prepared_changes(player).any(|(_, prepared)| prepared.edits.iter().any(|it| it.collection == collection))
-    }
-
-    /// Whether any document of the player is locked.
-    pub fn has_locks(&self, player: &PlayerName) -> bool {
-        self.prepared_changes(player).any(|(_, prepared)| !prepared.edits.is_empty())
-    }
-
     /// Whether a change would be rejected now only because of a lock here, which usually ends within milliseconds.
     pub fn must_wait(&self, player: Option<PlayerName>, change: &Change) -> bool {
-        let is_locked = |edit: &Edit| player.is_some_and(|player| self.is_locked(&player, edit.collection));
-        change.documents.iter().any(is_locked) || change.only_field().is_some_and(|it| self.is_being_traded(it.field))
-    }
-
-    fn prepared_changes(&self, player: &PlayerName) -> impl Iterator<Item = (u64, &PreparedChange)> {
-        self.parts.activities.peek(player).into_iter().flat_map(PlayerActivity::prepared_changes)
+        let is_locked =
+            |edit: &Edit| player.is_some_and(|player| self.activities().is_locked(&player, edit.collection));
+        change.documents.iter().any(is_locked)
+            || change.only_field().is_some_and(|it| self.fields().is_being_traded(it.field))
     }
 
     fn begin_change(
@@ -143,14 +116,14 @@ impl Land {
             return Err(Rejection::SamePlayer { player });
         }
         let has = self.player(&player).ok_or(Rejection::NoSuchPlayer { player })?.acorns;
-        self.check_unlocked(&player, documents)?;
-        let edits = self.resolve_edits(player.into(), documents)?;
+        self.activities().check_unlocked(&player, documents)?;
+        let edits = self.documents().resolve_edits(player.into(), documents)?;
 
         let (payment, funds) = (change.payment(), charge.plus(change.payment()));
         if has < funds {
             return Err(Rejection::TooFewAcorns { player, has, needs: funds });
         }
-        spending::check_gift(&self.rules, player, has, payment)?;
+        spending::check_gift(&self.env.rules, player, has, payment)?;
         if grant > charge && has.minus(charge).plus(grant) > Acorns::MAX_TRADED {
             return Err(Rejection::GrantTooHigh { max: Acorns(Acorns::MAX_TRADED.0.saturating_sub(has.0)) });
         }
@@ -164,9 +137,9 @@ impl Land {
             (None, None) => return Ok(self.commit_change(player, charge, &prepared, Vec::new())),
         };
 
-        self.admit_errand(player, funds)?;
+        self.activities_mut().admit_errand(player, funds)?;
         let pending = PendingErrand { chore, funds, asker, transaction: None, change: Some(Box::new(prepared)) };
-        Ok(Outcome::UnderWay(self.send(player, pending)))
+        Ok(Outcome::UnderWay(self.activities_mut().send(player, pending)))
     }
 
     /// Commits or drops the player's part, as the second shard has `reported`. The charge has just returned from escrow.
@@ -185,11 +158,8 @@ impl Land {
         let Some(request) = &prepared.request else { return conclude(self) };
 
         let outcome = self.with_origin(request, conclude);
-        self.record_action(
-            self.parts.journal.not_before(prepared.time),
-            request.clone(),
-            &action_outcome(outcome.clone()),
-        );
+        let time = self.parts.journal.not_before(prepared.time);
+        self.journal_mut().record_action(time, request.clone(), &action_outcome(outcome.clone()));
         outcome
     }
 
@@ -213,27 +183,24 @@ impl Land {
 
     fn apply_own_part(&mut self, player: PlayerName, charge: Acorns, prepared: &PreparedChange) -> Versions {
         if charge > Acorns::ZERO {
-            self.burn(EventKind::Charged, player, charge);
+            self.accounts_mut().burn(EventKind::Charged, player, charge);
         }
         if prepared.grant > Acorns::ZERO {
-            self.grant(player, prepared.grant);
-            self.emit_wallet(EventKind::Granted, player, prepared.grant);
+            self.accounts_mut().grant(player, prepared.grant);
+            self.notices.emit_wallet(EventKind::Granted, player, prepared.grant);
         }
 
         // A deletion waits for the player's errands, and then burns the wallet.
-        if self.is_deleted(&player) {
+        if self.parts.profiles.is_deleted(&player) {
             return Versions::new();
         }
         self.write_edits(prepared.time, player.into(), &prepared.edits)
     }
-}
 
-/// The second shard, and what both share.
-impl Land {
     /// Decides the field's part of a change.
     pub(super) fn change_only_field(&mut self, now: Millis, part: &FieldPart) -> Result<Box<Changed>, Rejection> {
         let field = part.field;
-        if self.is_being_traded(field) {
+        if self.fields().is_being_traded(field) {
             return Err(Rejection::BeingTraded { field });
         }
 
@@ -247,10 +214,10 @@ impl Land {
         if part.version.is_some_and(|expected| expected != view.version) {
             return Err(Rejection::StaleField { field, version: view.version });
         }
-        let edits = self.resolve_edits(field.into(), &part.documents)?;
+        let edits = self.documents().resolve_edits(field.into(), &part.documents)?;
         if !part.boost.is_empty() {
-            self.try_play(field.chunk(), |play| play.boost(now, field, part.boost))?;
-            self.notices.field_changed(field);
+            self.fields_mut().try_play(field.chunk(), |play| play.boost(now, field, part.boost))?;
+            self.notices.touched().fields.insert(field);
         }
 
         let mut changed = Box::<Changed>::default();
@@ -268,17 +235,17 @@ impl Land {
         let payee = part.holder.player().filter(|_| part.pay > Acorns::ZERO);
         if let Some(player) = part.holder.player() {
             let has = self.player(&player).ok_or(Rejection::NoSuchPlayer { player })?.acorns;
-            self.check_unlocked(&player, &part.documents)?;
+            self.activities().check_unlocked(&player, &part.documents)?;
             if payee.is_some() && has.plus(part.pay) > Acorns::MAX_TRADED {
                 return Err(Rejection::WalletFull { player });
             }
         }
-        let edits = self.resolve_edits(part.holder, &part.documents)?;
+        let edits = self.documents().resolve_edits(part.holder, &part.documents)?;
 
         if let Some((payer, payee)) = payer.zip(payee) {
             self.parts.ledger.pay_here(payee, part.pay);
-            self.notices.player_changed(payee);
-            self.emit(|_| WorldEvent::of_payment(payer, payee, part.pay));
+            self.notices.touched().players.insert(payee);
+            self.notices.emit(|| WorldEvent::of_payment(payer, payee, part.pay));
         }
         let versions = self.write_edits(now, part.holder, &edits);
         let mut changed = Box::<Changed>::default();
@@ -289,47 +256,71 @@ impl Land {
         Ok(changed)
     }
 
-    fn check_unlocked(&self, player: &PlayerName, edits: &[Edit]) -> Result<(), Rejection> {
+    fn write_edits(&mut self, now: Millis, holder: Holder, edits: &[Edit]) -> Versions {
+        let write = |edit: &Edit| {
+            let (version, changes_goods) = self.documents_mut().store(now, holder, edit);
+            if let Some(field) = holder.field().filter(|_| changes_goods)
+                && self.fields_mut().play(field.chunk(), |play| play.void_offers(field))
+            {
+                self.notices.touched().fields.insert(field);
+            }
+            (edit.collection, version)
+        };
+        edits.iter().filter(|edit| edit.is_write()).map(write).collect()
+    }
+
+    /// Whether a change would create a document, as far as the pages in memory tell. Only the part that begins here counts.
+    pub fn adds_document(&self, player: Option<PlayerName>, change: &Change) -> bool {
+        let (holder, edits) = match (change.only_field(), player, change.only_key()) {
+            (Some(part), ..) => (Holder::Field(part.field), &part.documents),
+            (None, Some(player), _) => (player.into(), &change.documents),
+            (None, None, Some(part)) => (part.holder, &part.documents),
+            (None, None, None) => return false,
+        };
+        // The change that has locked a document may be an earlier attempt of this one.
+        let is_locked =
+            |edit: &Edit| player.is_some_and(|player| self.activities().is_locked(&player, edit.collection));
+        let is_absent = |name| {
+            !self.lacks_page(LazyPage::of_document(holder, name)) && self.documents().document(holder, name).is_none()
+        };
+        let is_new = |edit: &Edit| edit.may_create() && !is_locked(edit) && is_absent(edit.collection);
+
+        // A call begins at its player even if it changes only a field, whose chunk is then in another shard.
+        let is_here = holder.field().is_none_or(|field| self.parts.chunks.peek(field.chunk()).is_some());
+        is_here && edits.iter().any(is_new)
+    }
+}
+
+impl<'a> ActivitiesRef<'a> {
+    /// The answer to a service's request whose key belongs to a change that is still under way.
+    pub(super) fn repeat_pending_change(self, player: PlayerName, request: &ActionRequest) -> Option<Acted> {
+        let (number, earlier) = self.prepared_changes(&player).find_map(|(number, prepared)| {
+            Some((number, prepared.request.as_ref().filter(|earlier| earlier.key == request.key)?))
+        })?;
+
+        // Whatever its arguments, the request waits for the first outcome. Replicas of level 4 compare checksums of the rejection.
+        let repeated = self.env.level >= FeatureLevel::FIFTH || earlier.action == request.action.journalled();
+        let outcome = repeated.then_some(ActionOutcome::UnderWay(ErrandId { player, number }));
+        Some(Acted::new(outcome.ok_or(ActionRejection::KeyReused), repeated))
+    }
+
+    /// Whether a change that waits for its second shard has locked this document.
+    pub fn is_locked(self, player: &PlayerName, collection: CollectionName) -> bool {
+        self.prepared_changes(player).any(|(_, prepared)| prepared.edits.iter().any(|it| it.collection == collection))
+    }
+
+    /// Whether any document of the player is locked.
+    pub fn has_locks(self, player: &PlayerName) -> bool {
+        self.prepared_changes(player).any(|(_, prepared)| !prepared.edits.is_empty())
+    }
+
+    fn prepared_changes(self, player: &PlayerName) -> impl Iterator<Item = (u64, &'a PreparedChange)> {
+        self.activities.peek(player).into_iter().flat_map(PlayerActivity::prepared_changes)
+    }
+
+    pub(super) fn check_unlocked(self, player: &PlayerName, edits: &[Edit]) -> Result<(), Rejection> {
         let locked = edits.iter().find(|edit| self.is_locked(player, edit.collection));
         locked.map_or(Ok(()), |edit| Err(Rejection::Busy { collection: edit.collection }))
-    }
-
-    /// Checks the edits, and replaces their additions with the values that result.
-    fn resolve_edits(&self, holder: Holder, edits: &[Edit]) -> Result<Vec<Edit>, Rejection> {
-        edits.iter().map(|edit| self.resolve_edit(holder, edit.clone())).collect()
-    }
-
-    fn resolve_edit(&self, holder: Holder, mut edit: Edit) -> Result<Edit, Rejection> {
-        let collection = edit.collection;
-        let limit = self.rules.mechanics.logic.collection_on(HolderKind::from(holder), collection)?.max_bytes;
-        let check_size = |edit: &Edit| match edit.stored() {
-            Some(value) if value.bytes() > limit as usize => Err(Rejection::DocumentTooLarge { collection, limit }),
-            _ => Ok(()),
-        };
-        check_size(&edit)?;
-
-        // The answer to a removal has the tombstone's version, so that stands for "no document" too.
-        let stored = self.document(holder, collection);
-        let version = stored.filter(|document| document.value.is_some()).map_or(0, |document| document.version);
-        if edit.expects.is_some_and(|it| it != version && Some(it) != stored.map(|document| document.version)) {
-            return Err(Rejection::StaleVersion { collection, version });
-        }
-
-        if edit.has_additions() {
-            let sum =
-                counters::add(stored.and_then(|document| document.value.as_ref()), &std::mem::take(&mut edit.add));
-            edit.value = Some(sum.map_err(|fault| match fault {
-                AdditionFault::NotAnInteger => Rejection::NotAnInteger { collection },
-                AdditionFault::OutOfRange => Rejection::OutOfRange { collection },
-            })?);
-            check_size(&edit)?;
-        }
-        Ok(edit)
-    }
-
-    fn write_edits(&mut self, now: Millis, holder: Holder, edits: &[Edit]) -> Versions {
-        let writes = edits.iter().filter(|edit| edit.is_write());
-        writes.map(|edit| (edit.collection, self.store(now, holder, edit))).collect()
     }
 }
 

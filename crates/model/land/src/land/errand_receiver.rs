@@ -1,9 +1,12 @@
 //! The receiving end of [errands](intershard::errand): runs each one exactly once, and keeps its report for retransmissions.
 
 use super::Land;
+use super::borrows::FieldsMut;
 use crate::parts::histories::intents::Intent;
 use crate::parts::paged_table::Paged;
 use intershard::{Chore, Errand, Report, Run};
+use intershard::{Debt, Transfer};
+use world::FieldId;
 use world::play::{Context, Played};
 use world::{
     AccountStatus, Acorns, Bucket, Changed, Command, Deed, ErrandId, Millis, Outcome, PlayerName, Rejection, Shift,
@@ -36,31 +39,40 @@ impl Land {
         if let Some(report) = self.report(errand) {
             return Some(Run { report, changes: Vec::new(), owes: None, begun: None });
         }
-        let from = chore.site().bucket(self.seed);
+        let from = chore.site().bucket(self.env.seed);
         if self.parts.histories.get(&(from, id.player)).is_some_and(|history| history.has_ended(id.number)) {
             return None;
         }
         let mut run = match chore {
-            Chore::Do(command, until) | Chore::Camp(command, until) => self.run_paid(now, errand, command, *until),
-            Chore::Tell(offer) => delivered(id, self.receive_offer(now, offer, None)),
-            Chore::TellAppraised(offer, versions) => delivered(id, self.receive_offer(now, offer, Some(versions))),
+            Chore::Do(command, until) | Chore::Camp(command, until) => {
+                self.fields_mut().run_paid(now, errand, command, *until)
+            }
+            Chore::Tell(offer) => delivered(id, self.activities_mut().receive_offer(now, offer, None)),
+            Chore::TellAppraised(offer, versions) => {
+                delivered(id, self.activities_mut().receive_offer(now, offer, Some(versions)))
+            }
             Chore::End(trade, player, state) => {
-                self.receive_end(now, *player, *trade, *state);
+                self.activities_mut().receive_end(now, *player, *trade, *state);
                 unchanged(id, Ok(()))
             }
             Chore::Appraise(_, fields) => {
                 let mut run = unchanged(id, Ok(()));
-                run.report.versions = fields.iter().map(|transfer| (transfer.field, self.appraise(transfer))).collect();
+                run.report.versions =
+                    fields.iter().map(|transfer| (transfer.field, self.fields_mut().appraise(transfer))).collect();
                 run
             }
             Chore::HoldAcorns(trade) => {
-                let intent = self.prepare_acorns(now, id.player, *trade);
+                let intent = self.activities_mut().prepare_acorns(now, id.player, *trade);
                 self.vote(from, id, intent)
             }
-            Chore::HoldFields(_, fields) => self.vote(from, id, self.prepare_fields(fields)),
+            Chore::HoldFields(_, fields) => self.vote(from, id, self.fields().prepare_fields(fields)),
             Chore::HoldAppraised(_, fields, trade, versions) => {
-                let intent = self.prepare_fields(fields);
-                self.vote(from, id, intent.and_then(|intent| self.check_intact(*trade, versions).map(|()| intent)))
+                let intent = self.fields().prepare_fields(fields);
+                self.vote(
+                    from,
+                    id,
+                    intent.and_then(|intent| self.fields().check_intact(*trade, versions).map(|()| intent)),
+                )
             }
             Chore::Settle(_, prepare, commit) => {
                 let intent = self.parts.histories.take_intent(from, ErrandId { number: *prepare, ..id });
@@ -80,7 +92,7 @@ impl Land {
             }
         };
 
-        run.report.outcome = run.report.outcome.for_level(self.level);
+        run.report.outcome = run.report.outcome.for_level(self.env.level);
         self.parts.histories.record(from, &run.report, floor);
         self.parts.ledger.bring(run.report.spent);
         Some(run)
@@ -119,13 +131,42 @@ impl Land {
 
     /// Records the intent and votes yes, or votes no.
     fn vote(&mut self, bucket: Bucket, id: ErrandId, intent: Result<Intent, Rejection>) -> Run {
-        unchanged(id, intent.map(|intent| self.parts.histories.add_intent(bucket, id, intent, self.entry)))
+        unchanged(id, intent.map(|intent| self.parts.histories.add_intent(bucket, id, intent, self.env.entry)))
     }
 
+    /// The report of an errand that ran here, if it is still retained and its page is in memory.
+    pub fn report(&self, errand: &Errand) -> Option<Report> {
+        let from = errand.chore.site().bucket(self.env.seed);
+        self.parts.histories.rows().peek(&(from, errand.id.player))?.report(errand.id)
+    }
+
+    /// Commits or aborts an intent of the trade that `acceptor` coordinates. Returns the fields that changed hands, and the payment now due.
+    pub(super) fn resolve(
+        &mut self,
+        acceptor: PlayerName,
+        intent: Intent,
+        commit: bool,
+    ) -> (Vec<(FieldId, Option<Shift>)>, Option<Debt>) {
+        match intent {
+            Intent::Acorns(trade, amount) => {
+                (Vec::new(), self.activities_mut().resolve_acorns(acceptor, trade, amount, commit))
+            }
+            Intent::Fields(fields) if commit => {
+                if let Some(Transfer { from, to, .. }) = fields.first() {
+                    self.parts.histories.expose(from, to);
+                }
+                (fields.iter().map(|transfer| self.fields_mut().hand_over(transfer)).collect(), None)
+            }
+            Intent::Fields(_) => (Vec::new(), None),
+        }
+    }
+}
+
+impl FieldsMut<'_> {
     fn run_paid(&mut self, now: Millis, errand: &Errand, command: &Command, until: Millis) -> Run {
         let Errand { id, funds, .. } = *errand;
         let field = command.field().expect("what costs acorns is about a field");
-        let owner = self.field(field).owner;
+        let owner = self.view().field(field).owner;
         let context = Context { field, player: &id.player, now };
         let applied = match (&errand.chore, command) {
             _ if now > until => Err(Rejection::TooLate { field }),
@@ -138,17 +179,11 @@ impl Land {
             Ok(Played { deed, cost: spent }) => {
                 let seller = owner.filter(|_| matches!(deed, Deed::Bought(_)));
                 let shift = Shift::between(owner.as_ref(), Some(&id.player));
-                let owes = seller.map(|seller| (Bucket::of_chunk(self.seed, field.chunk()), seller));
-                let outcome = Outcome::Done { deed, field: self.field(field) };
+                let owes = seller.map(|seller| (Bucket::of_chunk(self.env.seed, field.chunk()), seller));
+                let outcome = Outcome::Done { deed, field: self.view().field(field) };
                 Run { report: Report::new(id, outcome, spent), changes: vec![(field, shift)], owes, begun: None }
             }
             Err(rejection) => unchanged(id, Err(rejection)),
         }
-    }
-
-    /// The report of an errand that ran here, if it is still retained and its page is in memory.
-    pub fn report(&self, errand: &Errand) -> Option<Report> {
-        let from = errand.chore.site().bucket(self.seed);
-        self.parts.histories.rows().peek(&(from, errand.id.player))?.report(errand.id)
     }
 }

@@ -1,18 +1,21 @@
 //! Runs the [game's rules](world::play) on a chunk, and books their consequences in the other parts.
 
+use super::actions::ActionEffects;
+use super::borrows::FieldsMut;
 use super::notices::Notices;
-use super::{Land, Parts};
 use crate::parts::documents::DocumentSet;
 use crate::parts::estate_reports::EstateReports;
 use crate::parts::histories::intents::IntentIndex;
 use crate::parts::ledger::Ledger;
 use crate::parts::ownership::Ownership;
 use crate::parts::tenures::Tenures;
+use actions::ActionOutcome;
 use std::convert::Infallible;
 use world::play::{Context, Income, Play, Surroundings};
 use world::progress::Tally;
 use world::rules::Mechanics;
 use world::{Acorns, Bucket, ChunkId, FieldId, PlayerName, Rejection, WorldEvent, WorldSeed};
+use world::{Command, EventKind, Millis};
 
 /// The parts that follow the changes of one chunk.
 pub(super) struct Consequences<'a> {
@@ -51,11 +54,9 @@ impl Surroundings for Consequences<'_> {
 
         let Some(documents) = &mut self.documents else { return };
         for tombstone in documents.tombstones(&self.mechanics.logic, field.into(), |it| it.ends_with_ownership) {
-            if let Some(events) = self.notices.events() {
-                events.push(WorldEvent::of_document(Some(*player), &tombstone));
-            }
+            self.notices.emit(|| WorldEvent::of_document(Some(*player), &tombstone));
             documents.insert(tombstone);
-            self.notices.documents_changed(field);
+            self.notices.touched().documents.insert(field);
         }
     }
 
@@ -82,7 +83,7 @@ impl Surroundings for Consequences<'_> {
     }
 }
 
-impl Land {
+impl FieldsMut<'_> {
     /// Runs a player's `command` on a field that no trade has locked.
     #[inline]
     pub(super) fn farm<T>(
@@ -90,7 +91,7 @@ impl Land {
         Context { field, player, .. }: Context<'_>,
         command: impl FnOnce(&mut Play<'_, Consequences<'_>>) -> Result<T, Rejection>,
     ) -> Result<T, Rejection> {
-        if self.is_being_traded(field) {
+        if self.view().is_being_traded(field) {
             return Err(Rejection::BeingTraded { field });
         }
 
@@ -108,30 +109,59 @@ impl Land {
         id: ChunkId,
         change: impl FnOnce(&mut Play<'_, Consequences<'_>>) -> Result<T, E>,
     ) -> Result<T, E> {
-        let Parts { chunks, ownership, estate_reports, tenures, ledger, histories, journal, .. } = &mut self.parts;
-        let version_floor = chunks.version_floor();
-        chunks.try_update(id, |chunk| {
+        let version_floor = self.chunks.version_floor();
+        self.chunks.try_update(id, |chunk| {
             let (plots, documents) = chunk.plots_and_documents_mut();
             let consequences = Consequences {
-                seed: self.seed,
+                seed: self.env.seed,
                 chunk: id,
-                mechanics: &self.rules.mechanics,
-                ticks: journal.ticks(),
-                intents: histories.intents(),
+                mechanics: &self.env.rules.mechanics,
+                ticks: self.journal.ticks(),
+                intents: self.histories.intents(),
                 documents,
-                ownership,
-                reports: estate_reports,
-                tenures,
-                ledger,
-                notices: &mut self.notices,
+                ownership: self.ownership,
+                reports: self.estate_reports,
+                tenures: self.tenures,
+                ledger: self.ledger,
+                notices: self.notices,
             };
-            change(&mut Play::new(&self.rules, &self.terrain, plots, version_floor, consequences))
+            change(&mut Play::new(&self.env.rules, &self.env.terrain, plots, version_floor, consequences))
         })
     }
 
-    /// The same for a change that cannot fail.
+    /// Records an event with the field as it is now.
+    pub(super) fn emit_field(&mut self, kind: EventKind, player: PlayerName, field: FieldId) {
+        let plots = self.chunks.plots(field.chunk());
+        self.notices.emit(|| WorldEvent::of_field(kind, player, plots.view(field, &self.env.terrain)));
+    }
+
+    /// Like [`Self::try_play`], for a change that cannot fail.
     pub(super) fn play<T>(&mut self, chunk: ChunkId, change: impl FnOnce(&mut Play<'_, Consequences<'_>>) -> T) -> T {
         let Ok(result) = self.try_play(chunk, |play| Ok::<_, Infallible>(change(play)));
         result
+    }
+
+    /// Takes the prices off a player's fields in one chunk, except those that a trade has locked.
+    pub(super) fn withdraw_prices(
+        &mut self,
+        now: Millis,
+        player: PlayerName,
+        chunk: ChunkId,
+        effects: &mut ActionEffects,
+    ) -> ActionOutcome {
+        let mut priced = self.view().fields_owned_by(player, chunk);
+        priced.retain(|field| self.view().field(*field).price.is_some());
+
+        let mut outcome = ActionOutcome::Done;
+        for field in priced {
+            let context = Context { field, player: &player, now };
+            let withdrawal = Command::Offer { field, price: None };
+            if self.view().is_being_traded(field) {
+                outcome = ActionOutcome::Pending;
+            } else if self.try_play(chunk, |play| play.apply(context, &withdrawal, Acorns::ZERO)).is_ok() {
+                effects.fields.push((field, None));
+            }
+        }
+        outcome
     }
 }

@@ -2,12 +2,15 @@
 //!
 //! | module | operations |
 //! |---|---|
-//! | `fields`, `views` | commands about fields; reads of fields |
-//! | `cheers`, `tenures`, `estates` | cheers; land that lapses; the estate index |
-//! | `payments` | wallets and payments |
+//! | `borrows` | the table of which operations may change which parts |
+//! | `lifecycle`, `deletion` | what a deletion, an export and a restore do with each part; the steps of a deletion |
+//! | `commands`, `actions` | the dispatch of players' commands, and of actions |
 //! | `errand_sender`, `errand_receiver` | both ends of exactly-once calls between shards |
+//! | `fields`, `views`, `queries` | commands about fields; reads of fields; the most common reads |
+//! | `cheers`, `tenures`, `estates` | cheers; land that lapses; the estate index |
+//! | `accounts`, `payments`, `keyed_commands` | registration, logins and progress; wallets; a service's grants, charges and seizures |
 //! | `trades` | offers, and the atomic commit of trades |
-//! | `actions`, `access`, `accounts` | keyed commands; bans and revocations; registration, logins, progress and deletion |
+//! | `access`, `bindings`, `journal` | bans and revocations; first-wins records; audited actions |
 //! | `documents`, `shared_documents`, `changes` | a studio's own data; its atomic changes |
 //! | `channels`, `sweep` | posts, reports, removals and reads of lines; the search for lines to purge |
 //! | `notices` | what has changed, and the events for the history service |
@@ -18,19 +21,27 @@ mod access;
 mod accounts;
 pub mod actions;
 pub mod audit;
+mod bindings;
+pub mod borrows;
 pub mod cache;
 mod changes;
 mod channels;
 mod cheers;
+mod commands;
+mod deletion;
 mod documents;
 mod errand_receiver;
 mod errand_sender;
 mod estates;
 mod fields;
-mod notices;
+mod journal;
+mod keyed_commands;
+pub mod lifecycle;
+pub mod notices;
 mod paged_parts;
 mod payments;
 mod persistence;
+mod queries;
 pub mod reconcile;
 mod shared_documents;
 pub mod sweep;
@@ -47,6 +58,7 @@ use crate::parts::chunks::Chunks;
 use crate::parts::documents::PlayerDocuments;
 use crate::parts::estate_index::EstateIndex;
 use crate::parts::estate_reports::EstateReports;
+use crate::parts::expiry::Sweep;
 use crate::parts::histories::Histories;
 use crate::parts::journal::Journal;
 use crate::parts::ledger::Ledger;
@@ -57,47 +69,67 @@ use crate::parts::request_keys::RequestKeys;
 use crate::parts::shared_documents::SharedDocuments;
 use crate::parts::table::Row;
 use crate::parts::tenures::Tenures;
-use intershard::Asker;
+use lifecycle::{Deletion, Lifecycle, Restore};
 use notices::Notices;
 use paged_parts::paged_parts;
 use persistence::StoredHead;
 use primitives::part::Part;
-use world::play::Context;
-use world::rules::logic::Verdict;
-use world::{
-    Acorns, Command, CommandKind, EventKind, FeatureLevel, Millis, Outcome, PlayerName, RuleBook, TerrainMap,
-    WorldEvent, WorldSeed,
-};
-
-/// More changes of one field than a lost history can have had.
-pub const SKIPPED_VERSIONS: u32 = 1_000_000;
+use world::{EventKind, FeatureLevel, Millis, RuleBook, TerrainMap, WorldEvent, WorldSeed};
 
 paged_parts! {
     /// The replicated state of a land.
     #[derive(Clone, Debug, Default)]
-    struct Parts {
-        chunks: Chunks,
-        ledger: Ledger,
-        ownership: Ownership,
-        tenures: Tenures,
-        estate_reports: EstateReports,
-        estate_index: EstateIndex,
-        profiles: Profiles,
-        documents: PlayerDocuments => Documents(player),
-        shared_documents: SharedDocuments => Shared(id),
-        channels: Channels => Lines(id),
-        activities: Activities => Activity(player),
-        histories: Histories => History(bucket, player),
-        journal: Journal,
-        bindings: Bindings,
-        request_keys: RequestKeys,
-        access: AccessRecords,
+    pub struct Parts {
+        chunks: Chunks {
+            deletion: Deletion::WithFields,
+            export: ["fields", "documents"],
+            restore: Restore::SkipVersions(|land, floor| land.parts.chunks.skip_versions(floor))
+        }
+        ledger: Ledger {
+            deletion: Deletion::EraseWhenIdle(|land, player| land.accounts_mut().erase_wallet(player)),
+            export: ["player"], restore: Restore::Reconcile
+        }
+        ownership: Ownership { deletion: Deletion::WithFields, export: ["fields"], restore: Restore::Nothing }
+        tenures: Tenures { deletion: Deletion::WithFields, export: [], restore: Restore::Nothing }
+        estate_reports: EstateReports { deletion: Deletion::WithFields, export: [], restore: Restore::Reconcile }
+        estate_index: EstateIndex {
+            deletion: Deletion::Erase(|land, player| land.parts.estate_index.remove(player)),
+            export: [], restore: Restore::Reconcile
+        }
+        profiles: Profiles {
+            deletion: Deletion::Erase(|land, player| land.accounts_mut().erase_profile(player)),
+            export: ["player", "progress"], restore: Restore::Reconcile
+        }
+        documents: PlayerDocuments => Documents(player) {
+            deletion: Deletion::Erase(|land, player| land.documents_mut().erase_documents(player)),
+            export: ["documents"], restore: Restore::FollowClock
+        }
+        // A shared document belongs to the studio, even if it names the player.
+        shared_documents: SharedDocuments => Shared(id) { deletion: Deletion::Kept, export: [], restore: Restore::FollowClock }
+        // A leader's sweep purges the player's lines in other channels, and the archive repeats removals.
+        channels: Channels => Lines(id) {
+            deletion: Deletion::Erase(|land, player| land.channels_mut().erase_channels(player)),
+            export: ["lines"], restore: Restore::FollowFloor
+        }
+        // The numbers of offers follow the floor too.
+        activities: Activities => Activity(player) {
+            deletion: Deletion::EraseWhenIdle(|land, player| land.activities_mut().erase_trades(player)),
+            export: ["trades"], restore: Restore::Reconcile
+        }
+        histories: Histories => History(bucket, player) { deletion: Deletion::Cleanup, export: [], restore: Restore::Reconcile }
+        // An entry is the studio's record of what it has done. It has digests in place of values, and expires.
+        journal: Journal { deletion: Deletion::Kept, export: ["actions"], restore: Restore::Nothing }
+        bindings: Bindings { deletion: Deletion::Cleanup, export: [], restore: Restore::Nothing }
+        // A key expires after ten minutes.
+        request_keys: RequestKeys { deletion: Deletion::Kept, export: [], restore: Restore::Nothing }
+        // The record of the deletion refuses the player's tokens for good.
+        access: AccessRecords { deletion: Deletion::Kept, export: ["player"], restore: Restore::RepeatLater }
     }
 }
 
-/// One shard's part of the world. It does not know its range of buckets: it keeps what it is given.
+/// What every operation may read.
 #[derive(Clone, Debug)]
-pub struct Land {
+pub struct Environment {
     seed: WorldSeed,
     rules: RuleBook,
     terrain: TerrainMap,
@@ -105,6 +137,12 @@ pub struct Land {
     level: FeatureLevel,
     /// See [`Land::begin`].
     entry: u64,
+}
+
+/// One shard's part of the world. It does not know its range of buckets: it keeps what it is given.
+#[derive(Clone, Debug)]
+pub struct Land {
+    env: Environment,
     parts: Parts,
     head: StoredHead,
     notices: Notices,
@@ -113,31 +151,40 @@ pub struct Land {
 impl Land {
     /// Land that was never touched.
     pub fn new(seed: WorldSeed, rules: RuleBook) -> Self {
-        Self {
-            seed,
-            rules,
-            terrain: TerrainMap::new(seed),
-            level: FeatureLevel::FIRST,
-            entry: 0,
-            parts: Parts::default(),
-            head: StoredHead::NONE,
-            notices: Notices::default(),
-        }
+        let env = Environment { seed, rules, terrain: TerrainMap::new(seed), level: FeatureLevel::FIRST, entry: 0 };
+        Self { env, parts: Parts::default(), head: StoredHead::NONE, notices: Notices::default() }
+    }
+
+    /// The parts, for a read that concerns only one of them.
+    #[inline]
+    pub fn parts(&self) -> &Parts {
+        &self.parts
+    }
+
+    /// What the operations have changed and recorded, for the caller to take.
+    #[inline]
+    pub fn notices(&mut self) -> &mut Notices {
+        &mut self.notices
     }
 
     /// The seed that the world grew from.
     pub fn seed(&self) -> WorldSeed {
-        self.seed
+        self.env.seed
     }
 
     /// The rule book in force.
     pub fn rules(&self) -> &RuleBook {
-        &self.rules
+        &self.env.rules
     }
 
     /// Sets the position of the log entry that is applied next. Positions are opaque, and must increase.
     pub fn begin(&mut self, entry: u64) {
-        self.entry = entry;
+        self.env.entry = entry;
+    }
+
+    /// Forgets the idempotency keys that have expired at log time `now`.
+    pub fn expire_request_keys(&mut self, now: Millis) {
+        self.parts.request_keys.expire(now);
     }
 
     /// Seeds the hash tables with a number that players cannot know. It affects nothing but speed.
@@ -145,96 +192,42 @@ impl Land {
         self.parts.reseed(secret);
     }
 
-    /// Warms the CPU's cache for the claims of these players.
-    pub fn prefetch_claimants<'a>(&self, players: impl Iterator<Item = &'a PlayerName>) {
-        self.parts.ownership.prefetch(players);
-    }
-
     /// Sets the log's feature level. From level 2 on, checkpoints list the owners of each chunk instead of the land of each player. From
     /// level 3 on, the fields of new offers are appraised. From level 4 on, owners are reported to the estate index.
     pub fn raise(&mut self, level: FeatureLevel) {
-        self.level = level;
+        self.env.level = level;
         self.parts.raise(level);
         if level >= FeatureLevel::FOURTH && !self.parts.estate_reports.is_enabled() {
-            self.backfill_after(None);
+            self.estates_mut().backfill_after(None);
         }
     }
 
     /// Replaces the rules.
     pub fn adopt(&mut self, rules: RuleBook) {
-        let former = std::mem::replace(&mut self.rules, rules);
-        self.uncount_former_camps(&former.mechanics);
-        self.align_tenures();
-        self.emit(|_| WorldEvent::new(EventKind::RulesChanged));
+        let former = std::mem::replace(&mut self.env.rules, rules);
+        self.accounts_mut().uncount_former_camps(&former.mechanics);
+        self.fields_mut().align_tenures();
+        self.notices.emit(|| WorldEvent::new(EventKind::RulesChanged));
     }
 
-    /// Gives every field that changes from now on a version above `floor`, so that no version of a lost history is used again. The numbers
-    /// of lines skip ahead with it, and from feature level 7 those of offers.
-    pub fn skip_versions(&mut self, floor: u32) {
-        self.parts.chunks.skip_versions(floor);
-    }
-
-    /// Skips the versions of a history that was lost at `now`, in a world whose fields have versions up to `highest`. The floor follows the
-    /// clock, so it also exceeds that of an earlier return to the same state.
-    pub fn skip_lost_numbers(&mut self, now: Millis, highest: u32) {
-        let clock = now.epoch_seconds();
-        let past_known = highest.max(self.version_floor()).saturating_add(SKIPPED_VERSIONS + clock % SKIPPED_VERSIONS);
-        self.skip_versions(clock.max(past_known));
-    }
-
-    /// See [`Land::skip_versions`].
-    pub fn version_floor(&self) -> u32 {
-        self.parts.chunks.version_floor()
-    }
-
-    /// Carries out `player`'s command at log time `now`.
-    ///
-    /// The command's chunk must be in memory. If it is not, the caller has a bug, and this panics.
-    pub fn apply(&mut self, now: Millis, player: &PlayerName, command: &Command) -> Outcome {
-        self.apply_for(Asker::default(), now, player, command)
-    }
-
-    /// Like [`Land::apply`]. If the command becomes an errand, [`Land::conclude`] later returns its outcome together with `asker`.
-    pub fn apply_for(&mut self, asker: Asker, now: Millis, player: &PlayerName, command: &Command) -> Outcome {
-        self.apply_with_verdict(asker, now, player, command, None)
-    }
-
-    /// Like [`Land::apply_for`], with the game server's verdict on the command. Only a command that has a guard needs one.
-    pub fn apply_with_verdict(
-        &mut self,
-        asker: Asker,
-        now: Millis,
-        player: &PlayerName,
-        command: &Command,
-        verdict: Option<Verdict>,
-    ) -> Outcome {
-        if let Some(Err(rejection)) = self.rules.mechanics.logic.guard(command).map(|guard| guard.check(verdict)) {
-            return Outcome::Rejected(rejection);
+    /// Counts `ticks` more hours, and forgets what has expired.
+    pub fn tick(&mut self, ticks: u64) {
+        self.parts.journal.advance(self.env.level, ticks);
+        if self.env.level >= FeatureLevel::FIFTH {
+            let sweep = Sweep { hours: ticks, ticks: self.parts.journal.ticks() };
+            self.parts.ledger.expire_channels(sweep);
+            self.parts.estate_index.expire(sweep);
         }
+    }
 
-        let result = match command.kind() {
-            CommandKind::Verb(_, field) if command.funds().is_none() => {
-                let context = Context { field, player, now };
-                let done = self.farm(context, |play| {
-                    let deed = play.apply(context, command, Acorns::ZERO)?.deed;
-                    Ok(Outcome::Done { deed, field: play.view(field) })
-                });
-                match done {
-                    Ok(outcome) => return outcome,
-                    Err(rejection) => Err(rejection),
-                }
-            }
-            CommandKind::Verb(..) => self.send_command(asker, now, *player, command).map(Outcome::UnderWay),
-            CommandKind::Register => Ok(self.register(player, asker, now)),
-            CommandKind::Trade(bargain) => self.bargain(asker, now, *player, bargain).map(Outcome::UnderWay),
-            CommandKind::Edit(change) => self.edit(asker, now, *player, change),
-            CommandKind::Call(answer) => self.call(asker, now, *player, answer),
-            CommandKind::Post(post) => self.post(now, Some(*player), post).map(Outcome::Posted),
-            CommandKind::ReportLine(line) => self.report_line(now, *player, line).map(|()| Outcome::LineReported),
-        };
-
-        // The outcome is stored for retries.
-        result.unwrap_or_else(Outcome::Rejected).for_level(self.level)
+    /// Whether anything ages by ticks.
+    pub fn needs_ticks(&self) -> bool {
+        let may_expire = !self.parts.ledger.outbox().is_empty() || self.parts.estate_index.may_have_tombstones();
+        may_expire && self.env.level >= FeatureLevel::FIFTH
+            || self.parts.journal.len() > 0
+            || !self.parts.tenures.is_empty()
+            || !self.parts.channels.is_unused()
+            || self.access().is_ageing()
     }
 }
 

@@ -1,4 +1,4 @@
-//! Derives the paging of tables from the list of parts.
+//! Derives the paging of tables, and the list of [lifecycles](super::lifecycle), from the list of parts.
 
 /// Like [`primitives::parts!`]. A [paged](crate::parts::paged_table::Paged) part is followed by `=>` and its variant of
 /// [`LazyPage`](crate::LazyPage), whose fields are the key of a row. Loading, eviction, accounting and restores follow from that.
@@ -7,12 +7,16 @@
 macro_rules! paged_parts {
     (
         $(#[$attribute:meta])*
-        struct $name:ident { $($field:ident: $type:ty $(=> $variant:ident($($key:ident),+))?,)+ }
+        pub struct $name:ident { $(
+            $field:ident: $type:ty $(=> $variant:ident($($key:ident),+))?
+                { deletion: $deletion:expr, export: $export:expr, restore: $restore:expr }
+        )+ }
     ) => {
         primitives::parts! {
             $(#[$attribute])*
-            struct $name: Part<PageKey> { $($field: $type,)+ }
+            pub struct $name: Part<PageKey> { $($field: $type,)+ }
         }
+        const LIFECYCLES: &[Lifecycle] = &[$(Lifecycle { deletion: $deletion, export: &$export, restore: $restore }),+];
         paged_parts!(@tables $name $($($field: $type => $variant($($key),+),)?)+);
     };
 

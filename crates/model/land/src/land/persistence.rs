@@ -1,5 +1,6 @@
 //! Checkpoints, restores, splits and merges of a [`Land`]. The parts do the work; this file adds the head page, and what ties two parts.
 
+use super::notices::Notices;
 use super::{Land, Parts};
 use crate::page;
 use crate::page::{Checkpoint, Counters, Head, PageError, PageKey};
@@ -79,13 +80,8 @@ impl Land {
     #[must_use]
     pub fn split_off(&mut self, first: Bucket) -> Self {
         self.head = StoredHead::REWRITE;
-        let mut child = Self {
-            parts: self.parts.split_off(Cut { seed: self.seed, first }),
-            level: self.level,
-            entry: self.entry,
-            head: StoredHead::REWRITE,
-            ..Self::new(self.seed, self.rules.clone())
-        };
+        let parts = self.parts.split_off(Cut { seed: self.env.seed, first });
+        let mut child = Self { env: self.env.clone(), parts, head: StoredHead::REWRITE, notices: Notices::default() };
 
         let escrowed = child.escrowed();
         self.parts.ledger.move_escrow(&mut child.parts.ledger, escrowed);
@@ -94,8 +90,8 @@ impl Land {
 
     /// Merges a land with disjoint buckets, all of whose changes must have been taken with [`Land::take_changes`].
     pub fn absorb(&mut self, mut other: Self) {
-        if other.rules.version > self.rules.version {
-            self.rules = other.rules;
+        if other.env.rules.version > self.env.rules.version {
+            self.env.rules = other.env.rules;
         }
 
         // Tenures age by the journal's ticks, which each land has counted for itself.
@@ -105,7 +101,7 @@ impl Land {
         }
 
         self.parts.absorb(other.parts);
-        self.align_tenures();
+        self.fields_mut().align_tenures();
         self.head = StoredHead::REWRITE;
     }
 
@@ -122,7 +118,7 @@ impl Land {
 
         let mut land = Self { parts, head, ..Self::new(seed, rules) };
         land.parts.ledger.restore_escrow(land.escrowed());
-        land.totals().check()?;
+        land.parts.ledger.totals().check()?;
         Ok(land)
     }
 

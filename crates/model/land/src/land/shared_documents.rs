@@ -1,7 +1,8 @@
 //! Reads and lists the [documents under keys](world::shared). They are written like any other document.
 
-use super::Land;
+use super::borrows::DocumentsRef;
 use crate::page::LazyPage;
+use crate::parts::paged_table::Paged;
 use world::document::Reader;
 use world::rules::logic::{Access, Collection};
 use world::shared::{DocumentPage, SharedState};
@@ -10,21 +11,21 @@ use world::{Bucket, Document, DocumentKey, KeyHash, Rejection, SharedId};
 /// The most pages that one step of a list loads. With the largest documents, that is 800 KiB.
 const MAX_LISTED: u32 = 32;
 
-impl Land {
+impl DocumentsRef<'_> {
     /// What `id` holds. Its page must be in memory.
-    pub fn shared_state(&self, id: SharedId) -> SharedState {
+    pub fn shared_state(self, id: SharedId) -> SharedState {
         // A shard that has yet to adopt the collection has none of its documents.
-        let read = self.rules.mechanics.logic.collection(id.collection).map_or(Access::Service, |it| it.read);
-        let existing = self.parts.shared_documents.get(id).iter().filter(|document| document.value.is_some());
+        let read = self.env.rules.mechanics.logic.collection(id.collection).map_or(Access::Service, |it| it.read);
+        let existing = self.shared_documents.get(id).iter().filter(|document| document.value.is_some());
         SharedState { read, documents: existing.cloned().collect() }
     }
 
     /// Up to `limit` documents from `first` on, in a land whose range ends with `last`; or the pages to load before it is asked again.
-    pub fn list_documents(&self, first: SharedId, limit: u32, last: Bucket) -> Result<DocumentPage, Vec<LazyPage>> {
-        let mut rest = self.parts.shared_documents.ids_from(first);
+    pub fn list_documents(self, first: SharedId, limit: u32, last: Bucket) -> Result<DocumentPage, Vec<LazyPage>> {
+        let mut rest = self.shared_documents.ids_from(first);
         let ids: Vec<SharedId> = rest.by_ref().take(limit.clamp(1, MAX_LISTED) as usize).collect();
         let missing: Vec<LazyPage> =
-            ids.iter().copied().map(LazyPage::Shared).filter(|page| self.lacks_page(*page)).collect();
+            ids.iter().copied().filter(|id| self.shared_documents.rows().lacks(id)).map(LazyPage::Shared).collect();
         if !missing.is_empty() {
             return Err(missing);
         }
@@ -38,7 +39,7 @@ impl Land {
 
     /// Whoever may not read a document does not learn whether it exists.
     pub(super) fn read_shared(
-        &self,
+        self,
         collection: &Collection,
         key: &DocumentKey,
         reader: Reader,

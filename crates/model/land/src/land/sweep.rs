@@ -3,7 +3,7 @@
 //! A sweep visits the resident rows, and then the store's pages, which it does not cache. In that order it misses no row, because only
 //! a stored row is evicted.
 
-use super::Land;
+use super::borrows::ChannelsRef;
 use super::channels::IsDeleted;
 use crate::page::PageKey;
 use crate::parts::channels::ChannelRow;
@@ -65,20 +65,15 @@ impl Sweep {
     }
 }
 
-impl Land {
+impl ChannelsRef<'_> {
     /// Whether a leader must sweep this land.
-    pub fn needs_sweeps(&self) -> bool {
-        self.level >= FeatureLevel::SEVENTH && !self.parts.channels.is_unused()
-    }
-
-    /// The hours that the land has counted.
-    pub fn ticks(&self) -> u64 {
-        self.parts.journal.ticks()
+    pub fn needs_sweeps(self) -> bool {
+        self.env.level >= FeatureLevel::SEVENTH && !self.channels.is_unused()
     }
 
     /// Takes the next step of `sweep` at the world's time `now`. `stored` has the keys and pages that follow [`Sweep::stored_after`].
     pub fn sweep<B: AsRef<[u8]>>(
-        &self,
+        self,
         sweep: &mut Sweep,
         stored: &[(B, B)],
         now: Millis,
@@ -94,7 +89,7 @@ impl Land {
             step.cost < STEP_COST
         };
 
-        let rows = &self.parts.channels;
+        let rows = self.channels;
         *cursor = match *cursor {
             Cursor::Resident(after) => match rows.resident_after(after).find(|(_, row)| !has_room_after(row)) {
                 Some((id, _)) => Cursor::Resident(Some(*id)),
@@ -125,7 +120,7 @@ impl Land {
 
     /// The purge that `row` needs, and the expiry of its oldest line after that.
     fn examine(
-        &self,
+        self,
         row: &ChannelRow,
         now: Millis,
         is_deleted: IsDeleted<'_>,
@@ -133,7 +128,7 @@ impl Land {
         let (&channel, rules) = self.declaration(row)?;
         let (through, kept) = row.kept(rules, self.moment(now));
         let mut kept = kept.peekable();
-        let expiry = kept.peek().and_then(|oldest| oldest.expiry(rules, self.ticks()));
+        let expiry = kept.peek().and_then(|oldest| oldest.expiry(rules, self.journal.ticks()));
 
         let hidden = kept.filter(|entry| entry.value.is_some() && entry.player.is_some_and(is_deleted));
         let hidden: Vec<u64> = hidden.map(|entry| entry.stamp.number).collect();

@@ -28,6 +28,13 @@ pub struct RemovedLogins {
     pub identities: Vec<BindingId>,
 }
 
+impl Profiles {
+    /// Whether the account of this name was deleted.
+    pub fn is_deleted(&self, name: &PlayerName) -> bool {
+        self.get(name).is_some_and(|profile| profile.is_deleted)
+    }
+}
+
 impl Row for Profile {
     type Key = PlayerName;
     type Index = ();

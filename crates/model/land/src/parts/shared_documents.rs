@@ -6,7 +6,7 @@ use crate::page::{self, Checkpoint, LazyPage, PageError, PageFault, PageKey};
 use primitives::part::{Cut, PageWriter, Part, Size, btree_bytes};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
-use world::{CollectionName, Document, KeyHash, SharedId};
+use world::{CollectionName, Document, DocumentKey, KeyHash, SharedId};
 
 /// The documents and tombstones of one [`SharedId`], by key. There is more than one only if hashes collide.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -69,6 +69,11 @@ pub struct SharedDocuments {
 impl SharedDocuments {
     pub fn get(&self, id: SharedId) -> &[Document] {
         self.rows.get(&id).map_or(&[], |row| &row.0)
+    }
+
+    /// A document or its tombstone.
+    pub fn find(&self, collection: CollectionName, key: DocumentKey) -> Option<&Document> {
+        self.get(SharedId::new(collection, &key)).iter().find(|document| document.key() == Some(key))
     }
 
     pub fn insert(&mut self, id: SharedId, document: Document) {

@@ -132,7 +132,7 @@ fn reconcile_shards(world: &mut Replay, recovered: &BTreeSet<ShardId>) -> Result
     let reconciliation = settle_pending(&mut parts);
     for part in parts.iter_mut().filter(|part| part.is_recovered) {
         // The lost history may have used the versions and line numbers that an earlier recovery had skipped to.
-        let highest = audit.highest_version.max(part.land.version_floor());
+        let highest = audit.highest_version.max(part.land.parts().chunks.version_floor());
         part.land.skip_versions(highest.saturating_add(SKIPPED_VERSIONS));
     }
     for ended in reconciliation.ended {

@@ -221,17 +221,23 @@ impl Shard {
     fn deliver(&mut self, rounds: usize) {
         for _ in 0..rounds {
             let land = self.steady.game().expect("the genesis is applied").land();
-            let errands = land.errands_after(None).map(|errand| match land.report(&errand) {
+            let errands = land.parts().activities.errands_after(None).map(|errand| match land.report(&errand) {
                 Some(report) => Item::Report(Box::new(report), ShardId(0), self.slot),
                 None => Item::Errand(Box::new(errand)),
             });
-            let payments = land.payments().map(|paid| {
+            let payments = land.accounts().payments().map(|paid| {
                 let ack = Item::PaymentAck { bucket: paid.from, player: paid.player, seq: paid.seq };
-                if land.has_received(&paid) { ack } else { Item::Receive(paid) }
+                if land.parts().ledger.wallets().has_received(&paid) { ack } else { Item::Receive(paid) }
             });
-            let estates = land.reporting_chunks(None).flat_map(|chunk| land.estate_reports(chunk, |_| true));
-            let estates = estates.map(|it| if land.has_indexed(&it) { Item::EstateAck(it) } else { Item::Estate(it) });
-            let lapses = land.lapsed().map(|(player, chunk)| Item::Write(self.request(Action::Lapse(player, chunk))));
+            let estates = land
+                .parts()
+                .estate_reports
+                .chunks_after(None)
+                .flat_map(|chunk| land.estates().estate_reports(chunk, |_| true));
+            let estates =
+                estates.map(|it| if land.estates().has_indexed(&it) { Item::EstateAck(it) } else { Item::Estate(it) });
+            let lapses =
+                land.fields().lapsed().map(|(player, chunk)| Item::Write(self.request(Action::Lapse(player, chunk))));
 
             let items: Vec<Item> = errands.chain(payments).chain(estates).chain(lapses).collect();
             if items.is_empty() {

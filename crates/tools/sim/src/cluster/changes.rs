@@ -130,7 +130,7 @@ impl Cluster {
         let collection = test_world::collection_on(holder);
         let selection = Selection::One(holder, collection);
         let land = self.oracle.land_at(selection.bucket(SEED));
-        let seen = land.and_then(|(land, _)| land.read_documents(selection, Reader::Service).ok()?.pop());
+        let seen = land.and_then(|(land, _)| land.documents().read_documents(selection, Reader::Service).ok()?.pop());
 
         let version = self.random.chance(CONDITION_PPM).then_some(seen.map_or(0, |document| document.version));
         Edit::write(collection, Json::parse(&id.to_string()).expect("a number")).expecting(version)

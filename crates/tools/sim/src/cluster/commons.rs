@@ -26,7 +26,7 @@ impl Cluster {
 
         let player = self.players[number].name();
         let Some((home, now)) = self.oracle.land_at(Bucket::of_player(SEED, &player)) else { return };
-        let (progress, mechanics) = (home.progress(&player), &home.rules().mechanics);
+        let (progress, mechanics) = (home.accounts().progress(&player), &home.rules().mechanics);
         let (orders, first_order) = (progress.orders(mechanics, &player, now), progress.first_order(mechanics));
         if let Some(order) = first_order.filter(|it| it.done == it.count || self.random.chance(FUTILE_DELIVERY_PPM)) {
             self.enqueue_op(number, Operation::Deliver(order.id), None);

@@ -123,7 +123,9 @@ impl FeedService {
             .iter()
             .map(|field| Ok((*field, world.field(*field)?.2)))
             .collect::<Result<_, Error>>()?;
-        let is_unused = |land: &&Land| land.totals() == land::Totals::default() && land.owned_fields() == 0;
+        let is_unused = |land: &&Land| {
+            land.parts().ledger.totals() == land::Totals::default() && land.parts().ownership.owned() == 0
+        };
         let (events_before, is_empty) = (self.consumed.borrow().len(), world.lands().iter().all(is_unused));
         self.base.replace(Some(Base { events_before, fields, is_empty }));
         self.stats.borrow_mut().feed_bases += 1;

@@ -238,21 +238,21 @@ impl Cluster {
                 if self.rules().is_some_and(|rules| in_force < Some(rules)) {
                     return Some(format!("{node} has version {in_force:?} of the rules in shard {}", info.shard));
                 }
-                if let Some(errand) = land.and_then(|land| land.errands_after(None).next()) {
+                if let Some(errand) = land.and_then(|land| land.parts().activities.errands_after(None).next()) {
                     return Some(format!("{node} still waits for the report of {errand:?} in shard {}", info.shard));
                 }
                 if !land.is_none_or(Land::is_settled) {
                     return Some(format!("{node} has an unresolved trade in shard {}", info.shard));
                 }
-                if let Some((player, chunk)) = land.and_then(|land| land.lapsed().next()) {
+                if let Some((player, chunk)) = land.and_then(|land| land.fields().lapsed().next()) {
                     return Some(format!("{node} still has the lapsed land of {player} in {chunk:?}"));
                 }
                 let reports = self.plan.features.estate_index
                     && replica.is_some_and(|it| it.state().level() >= FeatureLevel::FOURTH);
-                if reports && land.is_some_and(Land::owes_estate_reports) {
+                if reports && land.is_some_and(|land| land.estates().owes_estate_reports()) {
                     return Some(format!("{node} still owes reports to the estate index for shard {}", info.shard));
                 }
-                if let Some(payment) = land.and_then(|land| land.payments().next()) {
+                if let Some(payment) = land.and_then(|land| land.accounts().payments().next()) {
                     return Some(format!("{node} still owes {payment:?} for shard {}", info.shard));
                 }
             }

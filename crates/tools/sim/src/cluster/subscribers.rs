@@ -222,7 +222,7 @@ impl Cluster {
                 (Topic::Player(player), Some(land)) => {
                     mirror.state.as_ref().is_some_and(|state| **state == land.player_state(&player, state.time))
                 }
-                (Topic::Shared(id), Some(land)) => mirror.shared == Some(land.shared_state(id)),
+                (Topic::Shared(id), Some(land)) => mirror.shared == Some(land.documents().shared_state(id)),
                 (Topic::Channel(id), Some(land)) => mirror.has_channel(id, land, self.oracle.land_at(id.bucket())?.1),
                 (Topic::Tiles(block), _) => mirror.has_tiles(block, lands.values()),
                 (_, None) => false,
@@ -237,20 +237,20 @@ impl Cluster {
 impl Mirror {
     fn has_chunk(&self, rect: Rect, land: &Land) -> bool {
         // A cheer that was pushed from an outbox may have been lost with its disk.
-        let has_cheers = land.cheers_in(rect).all(|(field, count)| self.cheers.get(&field) >= Some(&count));
-        let has_documents = self.documents.values().eq(&land.public_documents(rect.corner().chunk(), None));
-        has_cheers && has_documents && self.fields.values().eq(&land.touched_in(rect, |_| true))
+        let has_cheers = land.fields().cheers_in(rect).all(|(field, count)| self.cheers.get(&field) >= Some(&count));
+        let has_documents = self.documents.values().eq(&land.documents().public_documents(rect.corner().chunk(), None));
+        has_cheers && has_documents && self.fields.values().eq(&land.fields().touched_in(rect, |_| true))
     }
 
     /// An update hides the lines of deleted authors, and `land` is read without that filter. So they agree only if those lines are purged.
     fn has_channel(&self, id: ChannelId, land: &Land, now: Millis) -> bool {
-        let current = land.channel_state(now, id, 0, &|_| false);
+        let current = land.channels().channel_state(now, id, 0, &|_| false);
         self.channel.as_ref().zip(current.ok()).is_some_and(|(own, read)| own.lines_after(0) == read.lines_after(0))
     }
 
     fn has_tiles<'a>(&self, block: Block, lands: impl Iterator<Item = &'a Land>) -> bool {
         let mut cells = BTreeMap::<u16, Census>::new();
-        for (offset, census) in lands.flat_map(|land| land.census(block)) {
+        for (offset, census) in lands.flat_map(|land| land.fields().census(block)) {
             *cells.entry(offset).or_default() += census;
         }
         self.cells == cells

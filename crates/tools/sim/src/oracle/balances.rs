@@ -109,11 +109,11 @@ impl Balances {
     /// Describes a player whose balance or points differ from the expected ones. `lands` must cover the whole world.
     pub fn compare(&self, lands: &[&Land]) -> Option<String> {
         self.acorns.iter().find_map(|(player, expected)| {
-            let dues: Vec<Due> = lands.iter().flat_map(|land| land.dues(player)).collect();
+            let dues: Vec<Due> = lands.iter().flat_map(|land| land.accounts().dues(player)).collect();
             let (home, view) = lands.iter().find_map(|land| Some((land, land.player(player)?)))?;
-            let lacks = home.lacks(player, &dues);
+            let lacks = home.accounts().lacks(player, &dues);
             let (points, harvested) =
-                (home.progress(player).points(), self.harvested.get(player).copied().unwrap_or(0));
+                (home.accounts().progress(player).points(), self.harvested.get(player).copied().unwrap_or(0));
             // A payment that is under way may carry points.
             let possible = harvested.saturating_sub(lacks.0)..=harvested;
             if home.rules().mechanics.levels.is_some() && !possible.contains(&points) {

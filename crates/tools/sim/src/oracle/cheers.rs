@@ -98,14 +98,19 @@ impl Oracle {
             let replicas = lands.get(&self.shard_of(field))?;
             let (_, first) = replicas.first()?;
             let is_expected = |cheer: &Cheer| {
-                if self.is_history_lost() { first.has_cheer(cheer) } else { self.cheers.decided.contains_key(cheer) }
+                if self.is_history_lost() {
+                    first.fields().has_cheer(cheer)
+                } else {
+                    self.cheers.decided.contains_key(cheer)
+                }
             };
             let expected: Vec<Cheer> =
                 players.iter().map(|&player| Cheer { field, player }).filter(is_expected).collect();
             let (node, land) = replicas.iter().find(|(_, land)| {
-                land.cheers(field) as usize != expected.len() || !expected.iter().all(|cheer| land.has_cheer(cheer))
+                land.fields().cheers(field) as usize != expected.len()
+                    || !expected.iter().all(|cheer| land.fields().has_cheer(cheer))
             })?;
-            Some(format!("{node} counts {} cheers of {field}, which has {expected:?}", land.cheers(field)))
+            Some(format!("{node} counts {} cheers of {field}, which has {expected:?}", land.fields().cheers(field)))
         })
     }
 
@@ -121,7 +126,7 @@ impl Oracle {
             machine.disk_losses() == *life && !machine.is_retired()
         };
         let is_kept = |cheer: &Cheer| {
-            lands.get(&self.shard_of(cheer.field)).into_iter().flatten().any(|(_, land)| land.has_cheer(cheer))
+            lands.get(&self.shard_of(cheer.field)).into_iter().flatten().any(|(_, land)| land.fields().has_cheer(cheer))
         };
         let mut owed = self.cheers.receipts.iter().filter(|(.., disks)| disks.is_empty() || disks.iter().any(survives));
         let (cheer, cheered, _) = owed.find(|(cheer, ..)| !is_kept(cheer))?;

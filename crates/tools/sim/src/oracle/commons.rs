@@ -131,7 +131,7 @@ impl CommonsModel {
         let (first, mechanics) = (self.first_orders.get(&player).copied().unwrap_or_default(), &home.rules().mechanics);
         let next = mechanics.first_orders.get(first.delivered);
         let expected = next.map(|order| (first.delivered + 1, first.harvests.min(order.count)));
-        let order = home.progress(&player).first_order(mechanics);
+        let order = home.accounts().progress(&player).first_order(mechanics);
         (order.map(|order| (order.number.into(), order.done)) != expected)
             .then(|| format!("{player} has {order:?} after {first:?}"))
     }
@@ -149,7 +149,7 @@ impl CommonsModel {
     /// Describes an order whose count differs from the harvests. Shards that disagree on the day drop harvests by design.
     fn miscounted_order(&self, player: PlayerName, home: &Land) -> Option<String> {
         let day = *self.days.first().filter(|_| self.days.len() == 1)?;
-        let orders = home.progress(&player).orders(&home.rules().mechanics, &player, Millis(day * DAY_MS));
+        let orders = home.accounts().progress(&player).orders(&home.rules().mechanics, &player, Millis(day * DAY_MS));
         orders.iter().find_map(|order| {
             let harvests = self.harvests(&OrderKey { player, day, crop: order.crop, terrain: order.terrain });
             (order.done != harvests.min(order.count))
@@ -244,7 +244,7 @@ impl Oracle {
         let players: BTreeSet<PlayerName> = self.commons.idle_hours.keys().map(|(_, player)| *player).collect();
         players.into_iter().find_map(|player| {
             let home = lands.iter().find(|land| land.player(&player).is_some())?;
-            let counted = usize::from(home.progress(&player).camps());
+            let counted = usize::from(home.accounts().progress(&player).camps());
             let chunks = camps.keys().filter(|(_, owner)| *owner == player).count();
             if counted > chunks || is_exact && counted < chunks {
                 return Some(format!("{player} has land in {chunks} chunks, but {counted} camps are counted"));

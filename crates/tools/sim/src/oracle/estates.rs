@@ -17,20 +17,24 @@ impl Oracle {
 
     /// `world` has one land of each shard.
     pub(super) fn check_estates(&mut self, time: Time, world: &[&Land]) {
-        let owners = world.iter().flat_map(|land| land.owners()).map(|(player, _)| player);
+        let owners = world.iter().flat_map(|land| land.fields().owners()).map(|(player, _)| player);
         let players: BTreeSet<PlayerName> = owners.chain(self.players.iter().copied()).collect();
 
         for player in players {
             // An upgrade is under way.
-            if world.iter().any(|land| !land.has_estate_index()) {
+            if world.iter().any(|land| !land.parts().estate_reports.is_enabled()) {
                 return;
             }
 
-            let is_deleted = world.iter().any(|land| land.is_deleted(&player));
-            let mut owned: Vec<_> =
-                world.iter().filter(|_| !is_deleted).flat_map(|land| land.estate(&player)).copied().collect();
+            let is_deleted = world.iter().any(|land| land.parts().profiles.is_deleted(&player));
+            let mut owned: Vec<_> = world
+                .iter()
+                .filter(|_| !is_deleted)
+                .flat_map(|land| land.parts().ownership.chunks_of(&player))
+                .copied()
+                .collect();
             owned.sort_unstable();
-            let indexed: Vec<_> = world.iter().flat_map(|land| land.indexed_estate(&player)).collect();
+            let indexed: Vec<_> = world.iter().flat_map(|land| land.estates().indexed_estate(&player)).collect();
 
             self.stats.indexed_chunks += indexed.len() as u64;
             if indexed != owned {

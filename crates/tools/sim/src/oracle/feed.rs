@@ -106,7 +106,7 @@ fn differing_score(ranking: &[RankingEntry], lands: &[&Land]) -> Option<String> 
     ranking.iter().find_map(|entry| {
         let owned: u64 = lands
             .iter()
-            .flat_map(|land| land.owners())
+            .flat_map(|land| land.fields().owners())
             .filter(|(owner, _)| *owner == entry.player)
             .map(|it| it.1)
             .sum();

@@ -93,8 +93,14 @@ impl Oracle {
         for replicas in lands.values() {
             let Some((first_node, first)) = replicas.first() else { continue };
             for (node, land) in &replicas[1..] {
-                if land.totals() != first.totals() || land.owned_fields() != first.owned_fields() {
-                    let what = format!("{first_node} has {:?}, {node} {:?}", first.totals(), land.totals());
+                if land.parts().ledger.totals() != first.parts().ledger.totals()
+                    || land.parts().ownership.owned() != first.parts().ownership.owned()
+                {
+                    let what = format!(
+                        "{first_node} has {:?}, {node} {:?}",
+                        first.parts().ledger.totals(),
+                        land.parts().ledger.totals()
+                    );
                     self.report(time, "same state", what);
                 }
             }

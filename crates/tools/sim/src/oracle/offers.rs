@@ -89,7 +89,7 @@ impl OfferLog {
             }
             match (event, done) {
                 (Some(OfferEvent::Made(player)), _) => {
-                    for trade in land.trades(&player, state.log_time()) {
+                    for trade in land.activities().trades(&player, state.log_time()) {
                         self.levels.entry(trade.offer.id).or_insert(level);
                     }
                 }

@@ -97,9 +97,9 @@ impl Oracle {
         let offer_events = batch.items.iter().map(|item| OfferEvent::of(item.input()?)).collect();
         let shadow = self.shadows.entry(shard).or_default();
         let level = shadow.level();
-        shadow.game_mut().into_iter().for_each(|game| game.land_mut().record_events());
+        shadow.game_mut().into_iter().for_each(|game| game.land_mut().notices().record_events());
         let Applied { results, events } = shadow.apply(slot, &batch);
-        let recorded = shadow.game_mut().map(|game| game.land_mut().take_events()).unwrap_or_default();
+        let recorded = shadow.game_mut().map(|game| game.land_mut().notices().take_events()).unwrap_or_default();
         let mut goods = self.offers.applied((level, shadow), offer_events, &results);
         let Some(land) = shadow.game().map(Game::land) else { return };
         self.offers.observe(&events, land);

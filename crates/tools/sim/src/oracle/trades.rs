@@ -33,7 +33,7 @@ pub(super) struct TradeLog {
 impl TradeLog {
     /// Records which of `fields` were prepared at `slot`. Nothing else can change a prepared field.
     pub fn record_prepared(&mut self, (shard, slot): (ShardId, Slot), fields: Vec<FieldId>, land: &Land) {
-        for field in fields.into_iter().filter(|field| land.is_being_traded(*field)) {
+        for field in fields.into_iter().filter(|field| land.fields().is_being_traded(*field)) {
             self.prepared.insert((shard, slot, field), land.field(field).version + 1);
         }
     }

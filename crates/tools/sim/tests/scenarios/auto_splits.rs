@@ -40,7 +40,8 @@ fn a_growing_shard_is_split_during_a_backup_until_every_part_is_within_the_limit
 
     (12..40).for_each(|nth| _ = claim_nth(&mut cluster, 0, nth));
     cluster.run_for(15 * SECOND);
-    let fields = |info: &placement::ShardInfo| cluster.oracle().land_at(info.first).unwrap().0.owned_fields();
+    let fields =
+        |info: &placement::ShardInfo| cluster.oracle().land_at(info.first).unwrap().0.parts().ownership.owned();
     assert_eq!(cluster.map().shards().iter().map(fields).collect::<Vec<_>>(), [10; 4]);
 
     await_point(&mut cluster);

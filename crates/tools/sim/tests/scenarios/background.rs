@@ -29,7 +29,8 @@ pub fn acorns(cluster: &Cluster) -> u64 {
 }
 
 fn indexed(cluster: &Cluster, player: PlayerNo) -> usize {
-    land(cluster, wallet_of(cluster, player)).map_or(0, |land| land.indexed_estate(&name(cluster, player)).count())
+    land(cluster, wallet_of(cluster, player))
+        .map_or(0, |land| land.estates().indexed_estate(&name(cluster, player)).count())
 }
 
 /// Fields of player 0 in one chunk of the far shard, with ripe crops.
@@ -93,7 +94,7 @@ fn a_leader_dies_with_deferred_acknowledgements() {
     let paid = acorns(&cluster);
     cluster.crash(leader);
 
-    let is_settled = |land: &Land| !land.owes_estate_reports() && land.payments().next().is_none();
+    let is_settled = |land: &Land| !land.estates().owes_estate_reports() && land.accounts().payments().next().is_none();
     assert!(cluster.run_until(10 * SECOND, |cluster| land(cluster, shard).is_some_and(is_settled)));
     assert_eq!((acorns(&cluster), indexed(&cluster, 0)), (paid, 2));
     recover_and_check(&mut cluster);
@@ -121,7 +122,7 @@ fn an_acknowledgement_from_before_a_merge_does_not_cover_the_other_shards_report
         cluster.run_for(400 * MS);
     }
     merge(&mut cluster, child);
-    let pending = |cluster: &Cluster| land(cluster, parent).unwrap().pending_estate_reports();
+    let pending = |cluster: &Cluster| land(cluster, parent).unwrap().estates().pending_estate_reports();
     assert_eq!(pending(&cluster), 2);
     cluster.run_for(15 * SECOND);
     assert_eq!((pending(&cluster), indexed(&cluster, 0)), (1, 1));
@@ -156,7 +157,8 @@ fn the_acknowledgements_of_a_burst_are_logged_after_the_next_round_and_a_single_
         plan.features.estate_index = true;
         plan.workload.players = 33;
     }));
-    let is_settled = |cluster: &Cluster| land(cluster, ShardId(1)).is_some_and(|land| !land.owes_estate_reports());
+    let is_settled =
+        |cluster: &Cluster| land(cluster, ShardId(1)).is_some_and(|land| !land.estates().owes_estate_reports());
     for (players, within) in [(0..32, 440 * MS), (32..33, 1_440 * MS)] {
         for player in players {
             claim_nth(&mut cluster, player, player);

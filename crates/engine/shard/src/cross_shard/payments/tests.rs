@@ -129,7 +129,7 @@ fn an_ack_is_held_while_the_queue_is_full() {
     let mut solo = Solo::leading();
     let player = named("scrat");
     solo.harvest(player);
-    let pay = solo.replica.state().game().unwrap().land().payments().next().unwrap();
+    let pay = solo.replica.state().game().unwrap().land().accounts().payments().next().unwrap();
     fill(&mut solo, player, 4);
     solo.replica.handle_shard_message(ack(pay));
     solo.run();
@@ -142,7 +142,7 @@ fn an_ack_is_held_while_the_queue_is_full() {
 #[test]
 fn earnings_between_two_rounds_of_acks_travel_as_one_payment() {
     let (mut solo, player, field) = (Solo::leading(), named("scrat"), claimable().next().unwrap());
-    let in_flight = |solo: &Solo| solo.replica.state().game().unwrap().land().payments().next();
+    let in_flight = |solo: &Solo| solo.replica.state().game().unwrap().land().accounts().payments().next();
     let mut numbers = 100..;
     let mut earn = |solo: &mut Solo| {
         for (command, id) in

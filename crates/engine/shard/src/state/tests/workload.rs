@@ -102,7 +102,8 @@ impl Workload {
                 self.command(owner, Bargain::Offer { with: anybody, gives, wants, for_ms: 600_000 }.into())
             }
             12 => {
-                let open = land.trades(&anybody, self.now).into_iter().find(|it| it.state == TradeState::Open)?;
+                let open =
+                    land.activities().trades(&anybody, self.now).into_iter().find(|it| it.state == TradeState::Open)?;
                 self.command(open.offer.with, Bargain::Accept(open.offer.id).into())
             }
             13 => self.command(anybody, edit(anybody.into(), "notes")),
@@ -145,26 +146,26 @@ impl Workload {
     fn background(&mut self, land: &Land) -> Option<Item> {
         Some(match self.dice.below(8) {
             0..3 => {
-                let errand = self.dice.pick(land.errands_after(None))?;
+                let errand = self.dice.pick(land.parts().activities.errands_after(None))?;
                 match land.report(&errand) {
                     Some(report) => Item::Report(Box::new(report), ShardId(0), Slot(1)),
                     None => Item::Errand(Box::new(errand)),
                 }
             }
-            3 => match self.dice.pick(land.payments())? {
-                paid if land.has_received(&paid) => {
+            3 => match self.dice.pick(land.accounts().payments())? {
+                paid if land.parts().ledger.wallets().has_received(&paid) => {
                     Item::PaymentAck { bucket: paid.from, player: paid.player, seq: paid.seq }
                 }
                 payment => Item::Receive(payment),
             },
             4 | 5 => {
-                let chunk = self.dice.pick(land.reporting_chunks(None))?;
-                let report = self.dice.pick(land.estate_reports(chunk, |_| true))?;
-                if land.has_indexed(&report) { Item::EstateAck(report) } else { Item::Estate(report) }
+                let chunk = self.dice.pick(land.parts().estate_reports.chunks_after(None))?;
+                let report = self.dice.pick(land.estates().estate_reports(chunk, |_| true))?;
+                if land.estates().has_indexed(&report) { Item::EstateAck(report) } else { Item::Estate(report) }
             }
-            6 => Item::Backfill(land.chunks_to_backfill().next()?),
+            6 => Item::Backfill(land.estates().chunks_to_backfill().next()?),
             _ => {
-                let (player, chunk) = land.lapsed().next()?;
+                let (player, chunk) = land.fields().lapsed().next()?;
                 self.action(Action::Lapse(player, chunk))
             }
         })
@@ -206,13 +207,24 @@ pub fn genesis() -> Item {
 pub fn observe(state: &State) -> impl Debug + PartialEq + use<> {
     let land = state.game().unwrap().land();
     (
-        PLAYERS.map(named).map(|player| (land.player_state(&player, state.log_time()), land.holdings(&player))),
-        claimable().filter(|field| land.is_being_traded(*field)).collect::<Vec<_>>(),
-        land.payments().collect::<Vec<_>>(),
-        land.errands_after(None).collect::<Vec<_>>(),
-        land.lapsed().collect::<Vec<_>>(),
-        land.list_documents(SharedId { collection: chest(), hash: KeyHash::default() }, 9, Bucket(u16::MAX)),
-        (land.totals(), land.wallets_digest(), land.journal_len(), state.requests().clients()),
+        PLAYERS
+            .map(named)
+            .map(|player| (land.player_state(&player, state.log_time()), land.fields().holdings(&player))),
+        claimable().filter(|field| land.fields().is_being_traded(*field)).collect::<Vec<_>>(),
+        land.accounts().payments().collect::<Vec<_>>(),
+        land.parts().activities.errands_after(None).collect::<Vec<_>>(),
+        land.fields().lapsed().collect::<Vec<_>>(),
+        land.documents().list_documents(
+            SharedId { collection: chest(), hash: KeyHash::default() },
+            9,
+            Bucket(u16::MAX),
+        ),
+        (
+            land.parts().ledger.totals(),
+            land.parts().ledger.wallets().digest(),
+            land.parts().journal.len(),
+            state.requests().clients(),
+        ),
     )
 }
 

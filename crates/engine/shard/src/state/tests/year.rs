@@ -74,7 +74,7 @@ impl Year {
     }
 
     fn messages(&mut self) -> Vec<Item> {
-        let errands: Vec<_> = self.land().errands_after(None).collect();
+        let errands: Vec<_> = self.land().parts().activities.errands_after(None).collect();
         for errand in &errands {
             self.stored.load(self.land().rows_for_errand(errand));
         }
@@ -84,11 +84,15 @@ impl Year {
             Some(report) => Item::Report(Box::new(report), ShardId(0), Slot(1)),
             None => Item::Errand(Box::new(errand)),
         });
-        let payments = land.payments().flat_map(|paid| {
+        let payments = land.accounts().payments().flat_map(|paid| {
             let ack = Item::PaymentAck { bucket: paid.from, player: paid.player, seq: paid.seq };
             [Item::Receive(paid), ack]
         });
-        let reports = land.reporting_chunks(None).flat_map(|chunk| land.estate_reports(chunk, |_| true));
+        let reports = land
+            .parts()
+            .estate_reports
+            .chunks_after(None)
+            .flat_map(|chunk| land.estates().estate_reports(chunk, |_| true));
         errands.chain(payments).chain(reports.flat_map(|it| [Item::Estate(it), Item::EstateAck(it)])).collect()
     }
 
@@ -124,7 +128,8 @@ impl Year {
         }
         assert_eq!(self.land().field(field).owner, Some(guest));
 
-        let offer = self.land().trades(&farmer, self.now).into_iter().map(|trade| trade.offer.id).max().unwrap();
+        let offer =
+            self.land().activities().trades(&farmer, self.now).into_iter().map(|trade| trade.offer.id).max().unwrap();
         self.give(farmer, Bargain::Accept(offer).into());
         assert_eq!(self.land().field(field).owner, Some(farmer));
         self.give(farmer, Command::Abandon { field });
@@ -155,7 +160,7 @@ fn memory_grows_only_with_accounts_and_owned_land() {
         bytes.push(used);
 
         let pairs = (DAYS_OF_GROWTH.min(day + 1) * PAIRS_PER_DAY) as usize;
-        assert_eq!(year.land().owned_fields(), pairs as u64);
+        assert_eq!(year.land().parts().ownership.owned(), pairs as u64);
         let budget = FIXED_BYTES + pairs * (2 * BYTES_PER_ACCOUNT + BYTES_PER_ESTATE);
         assert!(used <= budget, "day {day}: {:?}", year.stored.state.sizes());
     }

@@ -32,11 +32,11 @@ impl Reconciler<'_, '_> {
         for land in self.lands() {
             let chunks =
                 land.parts.ownership.players().map(|player| (player, land.parts.ownership.chunks_of(&player).len()));
-            let founding = land.errands_after(None).filter(|errand| self.is_unbuilt_camp(errand));
+            let founding = land.parts.activities.errands_after(None).filter(|errand| self.is_unbuilt_camp(errand));
             let reported = land.parts.ledger.outbox().iter().map(|(&(from, player), channel)| {
                 // The count already reflects a payment that lacks only its acknowledgement.
                 let payment = channel.payment(from, player);
-                let is_received = self.land(Site::Home(player)).has_received(&payment);
+                let is_received = self.land(Site::Home(player)).parts.ledger.wallets().has_received(&payment);
                 (player, channel.camps_lost() - if is_received { payment.tally.camps_lost().into() } else { 0 })
             });
             for (player, explained) in chunks.chain(founding.map(|errand| (errand.id.player, 1))).chain(reported) {

@@ -15,7 +15,7 @@ impl Reconciler<'_, '_> {
         }
         loop {
             let recovered = self.lands.iter().filter(|part| part.is_recovered);
-            let pending = recovered.flat_map(|part| part.land.errands_after(None));
+            let pending = recovered.flat_map(|part| part.land.parts.activities.errands_after(None));
             // An offer is delivered under a number below its appraisals', which its addressee may already count as ended.
             let is_outdated = |errand: &Errand| {
                 matches!(errand.chore, Chore::Appraise(..)) && floors.get(&errand.id.player) > Some(&errand.id.number)

@@ -24,7 +24,8 @@ impl Reconciler<'_, '_> {
         for at in 0..self.lands.len() {
             let land = &self.lands[at].land;
             let indexed = land.parts.estate_index.entries().map(|(player, entry)| (entry.chunk, player));
-            let chunks_of = |player| land.estate(&player).iter().map(move |(chunk, _)| (*chunk, player));
+            let chunks_of =
+                |player| land.parts.ownership.chunks_of(&player).iter().map(move |(chunk, _)| (*chunk, player));
             let owned = land.parts.ownership.players().flat_map(chunks_of);
 
             for (chunk, player) in indexed.chain(owned).collect::<Vec<_>>() {
@@ -34,7 +35,7 @@ impl Reconciler<'_, '_> {
     }
 
     fn reindex(&mut self, chunk: ChunkId, player: PlayerName) {
-        let seed = self.lands[0].land.seed;
+        let seed = self.lands[0].land.env.seed;
         let (source, home) = (self.index(Bucket::of_chunk(seed, chunk)), self.index(Bucket::of_player(seed, &player)));
         let land = &self.lands[source].land;
         // A land below feature level 4 would not report the loss of the fields. It backfills them after its upgrade.
@@ -45,7 +46,7 @@ impl Reconciler<'_, '_> {
         if self.lands[home].is_recovered {
             let (fields, version) =
                 (land.parts.ownership.fields_in(&player, chunk), land.parts.estate_reports.version());
-            self.lands[home].land.index_estate(&EstateReport { chunk, player, fields, version });
+            self.lands[home].land.estates_mut().index_estate(&EstateReport { chunk, player, fields, version });
         } else if self.lands[source].is_recovered {
             self.lands[source].land.parts.estate_reports.add(chunk, player);
         }

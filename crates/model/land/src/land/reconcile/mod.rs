@@ -120,7 +120,7 @@ impl Reconciler<'_, '_> {
     }
 
     fn bucket(&self, site: Site) -> Bucket {
-        site.bucket(self.lands[0].land.seed)
+        site.bucket(self.lands[0].land.env.seed)
     }
 
     fn index(&self, bucket: Bucket) -> usize {

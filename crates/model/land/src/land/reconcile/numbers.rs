@@ -102,7 +102,7 @@ pub struct Forgotten {
 impl Land {
     /// Moves the counters of a player of this recovered land past `used`. The player's activity must be in memory.
     pub fn skip_used_numbers(&mut self, player: PlayerName, used: HighestNumbers) -> Forgotten {
-        self.update_activity(player, |activity| {
+        self.activities_mut().update_activity(player, |activity| {
             let last_errand = activity.last_number();
             let last_offer = activity.book().last_offer();
             activity.skip_numbers(last_errand.max(used.errand) + SKIPPED_NUMBERS);

@@ -4,7 +4,7 @@
 
 use super::{Discrepancy, Reconciler};
 use intershard::{Payment, Site};
-use world::{Acorns, Bucket, PlayerName};
+use world::{Acorns, Bucket, Millis, PlayerName};
 
 /// A channel, and the number of a payment on it.
 type Numbered = (Bucket, PlayerName, u64);
@@ -18,7 +18,9 @@ impl Reconciler<'_, '_> {
         }
         for (from, player, seq) in self.forgotten_by_wallets() {
             self.note(player, Discrepancy::LostPayment);
-            self.land_mut(Site::Home(player)).receive(&Payment::new(from, player, seq, Acorns::ZERO));
+            self.land_mut(Site::Home(player))
+                .accounts_mut()
+                .receive_at(Millis(0), &Payment::new(from, player, seq, Acorns::ZERO));
         }
     }
 
@@ -42,7 +44,7 @@ impl Reconciler<'_, '_> {
         let acknowledged = channels.map(|((from, player), channel)| (*from, *player, channel.acknowledged()));
         let is_forgotten = |&(from, player, seq): &Numbered| {
             let (home, payment) = (Site::Home(player), Payment::new(from, player, seq, Acorns::ZERO));
-            seq > 0 && self.is_recovered(home) && !self.land(home).has_received(&payment)
+            seq > 0 && self.is_recovered(home) && !self.land(home).parts.ledger.wallets().has_received(&payment)
         };
         acknowledged.filter(is_forgotten).collect()
     }

@@ -60,7 +60,7 @@ pub fn rows_in_trades(lands: &[&Land]) -> BTreeSet<LazyPage> {
         for (&acceptor, activity) in land.parts.activities.resident() {
             for (.., offer) in activity.book().transactions() {
                 let sites = transfers(offer).into_keys().map(Site::Chunk).chain([Site::Home(offer.id.by)]);
-                rows.extend(sites.map(|site| LazyPage::History(site.bucket(land.seed), acceptor)));
+                rows.extend(sites.map(|site| LazyPage::History(site.bucket(land.env.seed), acceptor)));
                 rows.extend([acceptor, offer.id.by].map(LazyPage::Activity));
             }
         }
@@ -114,7 +114,7 @@ impl Reconciler<'_, '_> {
             } else {
                 let settle =
                     PendingErrand::unfunded(Chore::Settle(site, prepare.number, commits), Asker::default(), None);
-                self.land_mut(Site::Home(prepare.player)).send(prepare.player, settle);
+                self.land_mut(Site::Home(prepare.player)).activities_mut().send(prepare.player, settle);
             }
         }
     }
@@ -164,6 +164,7 @@ impl Reconciler<'_, '_> {
     fn was_committed(&self, offer: &Offer) -> bool {
         let is_done = |player: PlayerName| {
             self.land(Site::Home(player))
+                .activities()
                 .find_trade(&player, offer.id)
                 .is_some_and(|trade| trade.state == TradeState::Done)
         };
@@ -217,7 +218,7 @@ impl Reconciler<'_, '_> {
         if !commits {
             // A commit may precede the record of its votes in a consistent cut, but an abort may not.
             self.note_both([open.offer.id.by, open.offer.with], Discrepancy::InterruptedTrade);
-            let concluded = self.land_mut(home).give_up(open.id);
+            let concluded = self.land_mut(home).activities_mut().give_up(open.id);
             return self.note_ended(concluded);
         }
         for (prepare, _) in &open.participants {
@@ -232,7 +233,7 @@ impl Reconciler<'_, '_> {
         let site = prepare.chore.site();
         let land = self.land_mut(site);
         if let Site::Home(by) = site {
-            land.update_activity(by, |activity| activity.book_mut().recall(offer));
+            land.activities_mut().update_activity(by, |activity| activity.book_mut().recall(offer));
         }
         // The offer had not expired when the vote was first cast.
         land.run(Millis(0), prepare).is_some_and(|run| run.report.outcome == Outcome::Agreed)

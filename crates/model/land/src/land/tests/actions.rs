@@ -45,7 +45,7 @@ fn a_repeat_gets_the_first_outcome_and_other_arguments_are_rejected() {
     for other in [Grant(sid, Acorns(501)), Charge(sid, Acorns(500))] {
         assert_eq!(keyed(&mut land, "order/1", other).outcome, Err(ActionRejection::KeyReused));
     }
-    assert_eq!((acorns(&land, sid), land.journal_len()), (Some(550), 2));
+    assert_eq!((acorns(&land, sid), land.parts().journal.len()), (Some(550), 2));
     land.apply(Millis(0), &name("scrat"), &Command::Register);
     assert!(keyed(&mut land, "order/1", Grant(name("scrat"), Acorns(1))).outcome.is_ok(), "another wallet");
 }
@@ -74,7 +74,7 @@ fn a_late_repeat_of_a_take_or_a_spoil_spares_the_next_owner() {
     let version = land.field(field).version;
     let outdated = keyed(&mut land, "seen", Take(field, Some(version - 1)));
     assert_eq!(outdated.outcome, Err(ActionRejection::FieldChanged(field, version)));
-    assert_eq!((land.holdings(&name("sid")).0, land.holdings(&name("scrat")).0), (0, 1));
+    assert_eq!((land.fields().holdings(&name("sid")).0, land.fields().holdings(&name("scrat")).0), (0, 1));
 }
 
 #[test]
@@ -87,7 +87,7 @@ fn a_key_lasts_ninety_days_of_ticks_through_checkpoints_splits_and_merges() {
     checkpoint(&mut land, &mut store);
     let mut land = reopen(&store).unwrap();
     let mut child = land.split_off(Bucket::of_player(land.seed(), &sid));
-    assert_eq!((land.journal_len(), child.journal_len()), (0, 1));
+    assert_eq!((land.parts().journal.len(), child.parts().journal.len()), (0, 1));
     assert!(act(&mut child, "order/1", Action::Keyed(Grant(sid, Acorns(5)))).repeated);
     // The parent's count of ticks must not age the child's entries.
     land.tick(1_000);
@@ -114,9 +114,9 @@ fn accounts_bindings_and_the_access_list_survive_a_checkpoint() {
     let mut restored = reopen(&store).unwrap();
     load_all(&mut restored, &store);
     let all = JournalFilter { limit: 10, ..JournalFilter::default() };
-    assert_eq!((restored.links(&sid), restored.binding(id)), (&[link][..], Some(binding)));
-    assert_eq!((restored.access(), restored.journal(all)), (land.access(), land.journal(all)));
-    assert_eq!((restored.access().standing(sid).status, restored.journal_len()), (AccountStatus::Banned, 3));
+    assert_eq!((restored.accounts().links(&sid), restored.bindings().binding(id)), (&[link][..], Some(binding)));
+    assert_eq!((restored.access(), restored.journal().latest(all)), (land.access(), land.journal().latest(all)));
+    assert_eq!((restored.access().standing(sid).status, restored.parts().journal.len()), (AccountStatus::Banned, 3));
 }
 
 #[test]
@@ -160,10 +160,10 @@ fn a_payment_that_reaches_a_deleted_account_twice_is_burnt_once() {
     }
     assert_eq!(act(&mut home, "a", Action::Close(sid)).outcome, Ok(ActionOutcome::Done));
     assert_eq!(act(&mut source, "b", Action::Release(sid, field.chunk())).outcome, Ok(ActionOutcome::Done));
-    let payment = source.payments().next().expect("the harvest is still owed");
+    let payment = source.accounts().payments().next().expect("the harvest is still owed");
     for _ in 0..2 {
-        home.receive(&payment);
-        source.settle(payment.from, &sid, payment.seq);
+        home.accounts_mut().receive_at(Millis(0), &payment);
+        source.accounts_mut().settle(payment.from, &sid, payment.seq);
         let totals = audit(&[&home, &source]).unwrap();
         assert_eq!((totals.wallets, totals.gone), (Acorns(0), Acorns(111)));
     }

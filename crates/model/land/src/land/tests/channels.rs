@@ -66,7 +66,7 @@ fn post(land: &mut Land, player: &str, channel: &str) -> Result<u64, &'static st
 }
 
 fn numbers(land: &Land, now: u64, name: &str) -> Vec<u64> {
-    let read = land.read_lines(Millis(now), &channel(name), 0, Reader::Service, &|_| false).unwrap();
+    let read = land.channels().read_lines(Millis(now), &channel(name), 0, Reader::Service, &|_| false).unwrap();
     read.lines.iter().map(|line| line.number).collect()
 }
 
@@ -88,8 +88,8 @@ fn the_rules_say_who_posts_and_reads_and_subscribers_learn_the_same_readers() {
 
         let address = channel(channel_name);
         let readers = [Reader::Player(name("sid")), Reader::Player(name("scrat")), Reader::Public];
-        let state = land.channel_state(Millis(0), address.id(land.seed()), 0, &|_| false).unwrap();
-        assert_eq!(readers.map(|it| land.read_lines(Millis(0), &address, 0, it, &|_| false).is_ok()), reads);
+        let state = land.channels().channel_state(Millis(0), address.id(land.seed()), 0, &|_| false).unwrap();
+        assert_eq!(readers.map(|it| land.channels().read_lines(Millis(0), &address, 0, it, &|_| false).is_ok()), reads);
         assert_eq!(readers.map(|it| state.read.admits(it, &state.readers)), reads, "{channel_name}");
     }
 
@@ -135,7 +135,10 @@ fn a_services_post_takes_effect_once_and_its_text_stays_out_of_the_journal() {
     let acted = [(); 2].map(|()| act(&mut land, "welcome", Action::Post(line("mail", "\"secret\""))));
     assert_eq!((&acted[0].outcome, acted[1].repeated), (&acted[1].outcome, true));
     assert_eq!(numbers(&land, 0, "mail"), [1]);
-    assert!(!format!("{:?}", land.journal(JournalFilter { limit: 9, ..JournalFilter::default() })).contains("secret"));
+    assert!(
+        !format!("{:?}", land.journal().latest(JournalFilter { limit: 9, ..JournalFilter::default() }))
+            .contains("secret")
+    );
 }
 
 #[test]
@@ -146,7 +149,7 @@ fn the_first_report_by_a_reader_and_the_first_removal_are_events_that_no_player_
     assert_eq!(refused(&mut land, 0, "scrat", &Command::ReportLine(id(1))).reason(), "forbidden");
     assert_eq!(refused(&mut land, 0, "sid", &Command::ReportLine(id(2))).reason(), "no_such_line");
 
-    land.record_events();
+    land.notices().record_events();
     for _ in 0..2 {
         assert_eq!(land.apply(Millis(0), &name("sid"), &Command::ReportLine(id(1))), Outcome::LineReported);
     }
@@ -157,11 +160,14 @@ fn the_first_report_by_a_reader_and_the_first_removal_are_events_that_no_player_
         );
     }
 
-    let events = land.take_events();
+    let events = land.notices().take_events();
     let values = events.iter().map(|event| (event.kind, event.line.as_ref().unwrap().1.value.as_str()));
     assert!(values.eq([(EventKind::LineReported, "1"), (EventKind::LineRemoved, "null")]), "{events:?}");
     assert!(events.iter().all(|event| !event.is_shown_to(name("scrat")) && !event.is_news()));
-    assert_eq!(land.read_lines(Millis(0), &channel("mail"), 1, Reader::Service, &|_| false).unwrap().removed, [1]);
+    assert_eq!(
+        land.channels().read_lines(Millis(0), &channel("mail"), 1, Reader::Service, &|_| false).unwrap().removed,
+        [1]
+    );
 }
 
 #[test]
@@ -170,8 +176,11 @@ fn a_deletion_hides_the_players_lines_and_erases_the_mailbox() {
     post(&mut land, "sid", "town").unwrap();
     post(&mut land, "scrat", "mail").unwrap();
 
-    let read =
-        |after| land.read_lines(Millis(0), &channel("town"), after, Reader::Service, &|it| it == name("sid")).unwrap();
+    let read = |after| {
+        land.channels()
+            .read_lines(Millis(0), &channel("town"), after, Reader::Service, &|it| it == name("sid"))
+            .unwrap()
+    };
     assert_eq!((read(0).lines, read(1).removed), (vec![], vec![1]));
 
     land.take_changes();
@@ -186,7 +195,7 @@ fn sweep(land: &Land, stored: &[(Vec<u8>, Vec<u8>)], now: u64, deleted: &str) ->
     while !sweep.is_done() {
         let first = stored.partition_point(|(key, _)| sweep.stored_after().is_none_or(|after| &key[..] <= after));
         let pages = &stored[first..stored.len().min(first + 2)];
-        purges.extend(land.sweep(&mut sweep, pages, Millis(now), &|player| player == name(deleted)).purges);
+        purges.extend(land.channels().sweep(&mut sweep, pages, Millis(now), &|player| player == name(deleted)).purges);
     }
     (purges, sweep.next_expiry())
 }
@@ -258,7 +267,7 @@ fn a_sender_with_a_quarter_of_a_full_mailbox_displaces_an_own_line_from_level_7(
         post(&mut land, "sid", "box").unwrap();
 
         let id = channel("box").id(land.seed());
-        let update = |land: &Land, after| land.channel_state(Millis(0), id, after, &|_| false).unwrap();
+        let update = |land: &Land, after| land.channels().channel_state(Millis(0), id, after, &|_| false).unwrap();
         // One subscriber gets every update, one lags a little, and one by more than the row remembers.
         let mut subscribers = [1, 10, 100].map(|every| (every, ChannelState::empty(0)));
         for nth in 1..=200 {
@@ -303,7 +312,7 @@ fn a_later_return_to_the_same_state_skips_to_higher_numbers() {
         let [first, second] = [IN_2027, IN_2027 + 1_000].map(|now| {
             let mut land = village();
             land.skip_lost_numbers(Millis(now), highest);
-            assert!(land.version_floor() >= highest + crate::SKIPPED_VERSIONS);
+            assert!(land.parts().chunks.version_floor() >= highest + crate::SKIPPED_VERSIONS);
             post(&mut land, "sid", "town").unwrap()
         });
         assert!(first + 1_000_000 < second && second < 1 << 53, "{first}, {second}");

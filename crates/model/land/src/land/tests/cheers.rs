@@ -19,9 +19,9 @@ fn cheer(x: u32, player: usize) -> Cheer {
 fn a_repeat_changes_nothing_and_no_cheer_changes_the_field() {
     let mut land = land();
     let before = land.field(cheer(5, 0).field);
-    assert_eq!([0, 1, 0].map(|player| land.cheer(&cheer(5, player))), [Some(1), Some(2), Some(2)]);
+    assert_eq!([0, 1, 0].map(|player| land.fields_mut().cheer(&cheer(5, player))), [Some(1), Some(2), Some(2)]);
     land.take_changes();
-    assert_eq!((land.cheer(&cheer(5, 1)), land.take_changes()), (Some(2), Vec::new()));
+    assert_eq!((land.fields_mut().cheer(&cheer(5, 1)), land.take_changes()), (Some(2), Vec::new()));
     assert_eq!(land.field(before.field), before);
 }
 
@@ -30,7 +30,7 @@ fn the_page_is_the_same_in_any_order_and_survives_eviction() {
     let cheers = [cheer(5, 0), cheer(6, 0), cheer(5, 1)];
     let (mut land, mut other) = (land(), land());
     for (first, last) in cheers.iter().zip(cheers.iter().rev()) {
-        assert!(land.cheer(first).is_some() && other.cheer(last).is_some());
+        assert!(land.fields_mut().cheer(first).is_some() && other.fields_mut().cheer(last).is_some());
     }
     let pages = land.take_changes();
     assert_eq!(pages, other.take_changes());
@@ -39,5 +39,5 @@ fn the_page_is_the_same_in_any_order_and_survives_eviction() {
     assert!(land.clone().load_chunk(*chunk, &page[..page.len() - 1]).is_err());
     land.load_chunk(*chunk, page).unwrap();
     let rect = Rect::new(cheers[0].field, 100, 1).unwrap();
-    assert_eq!(land.cheers_in(rect).collect::<Vec<_>>(), [(cheers[0].field, 2), (cheers[1].field, 1)]);
+    assert_eq!(land.fields().cheers_in(rect).collect::<Vec<_>>(), [(cheers[0].field, 2), (cheers[1].field, 1)]);
 }

@@ -7,6 +7,7 @@ use ::actions::journal::JournalFilter;
 use ::actions::{Action, ActionOutcome, ActionRejection, KeyedCommand};
 use intershard::{Errand, Mark};
 use world::document::{Reader, Selection};
+use world::rules::logic::Verdict;
 use world::{CallAnswer, Change, CollectionName, Edit, FieldPart, Holder, Json, World};
 
 mod economy;
@@ -61,12 +62,12 @@ fn edit(land: &mut Land, player: &str, holder: impl Into<Holder>, edit: Edit) ->
 }
 
 fn service_write(land: &mut Land, holder: impl Into<Holder>, edit: Edit) {
-    let (holder, key) = (holder.into(), land.journal_len().to_string());
+    let (holder, key) = (holder.into(), land.parts().journal.len().to_string());
     act(land, &key, Action::Change(holder.player(), Box::new(Change::on(holder, edit)))).outcome.unwrap();
 }
 
 fn read(land: &Land, holder: impl Into<Holder>, name: &str, reader: Reader) -> Result<Option<String>, Rejection> {
-    let found = land.read_documents(Selection::One(holder.into(), collection(name)), reader)?;
+    let found = land.documents().read_documents(Selection::One(holder.into(), collection(name)), reader)?;
     Ok(found.first().map(|document| document.value.as_ref().unwrap().as_str().to_owned()))
 }
 
@@ -87,7 +88,7 @@ fn spend(player: PlayerName, field: FieldId) -> Action {
 
 fn begin(land: &mut Land, key: &str, action: Action) -> Errand {
     let Ok(ActionOutcome::UnderWay(id)) = act(land, key, action).outcome else { panic!("it has not begun") };
-    land.errand(id).unwrap()
+    land.activities().errand(id).unwrap()
 }
 
 fn finish(land: &mut Land, errand: &Errand) -> Outcome {
@@ -118,7 +119,7 @@ fn each_collection_admits_its_readers_and_writers() {
     let names =
         |documents: &[world::Document]| documents.iter().map(|it| it.collection.to_string()).collect::<Vec<_>>();
     assert_eq!(names(&land.player_state(&sid, Millis(0)).documents), ["notes", "pack"]);
-    assert_eq!(names(&land.public_documents(field.chunk(), None)), ["soil"]);
+    assert_eq!(names(&land.documents().public_documents(field.chunk(), None)), ["soil"]);
     assert_eq!(
         edit(&mut land, "scrat", field, write("sign", "1")),
         Err(Rejection::NotOwner { field, owner: Some(sid) })
@@ -146,7 +147,7 @@ fn no_version_is_used_again_after_a_removal_or_in_a_restored_world() {
     assert!(first < removed && removed < again);
 
     restored.apply(Millis(5_000), &sid, &Command::Edit(Box::new(Change::on(sid, write("notes", "5")))));
-    assert!(restored.document(sid.into(), notes).unwrap().version > again);
+    assert!(restored.documents().document(sid.into(), notes).unwrap().version > again);
 }
 
 #[test]
@@ -203,7 +204,7 @@ fn a_change_that_reaches_its_field_too_late_is_released_and_keeps_its_key_unused
     let errand = begin(&mut land, "k", spend(sid, field)).leaving(Millis(3_600_000));
     assert_eq!(finish(&mut land, &errand), Outcome::Rejected(Rejection::TooLate { field }));
     assert_eq!(
-        (land.player(&sid).unwrap().acorns, has(&land, sid, "pack"), land.journal_len()),
+        (land.player(&sid).unwrap().acorns, has(&land, sid, "pack"), land.parts().journal.len()),
         (Acorns(100), false, 0)
     );
 }
@@ -212,7 +213,8 @@ fn a_change_that_reaches_its_field_too_late_is_released_and_keeps_its_key_unused
 fn the_journal_names_a_change_without_its_text() {
     let (mut land, sid, _) = farm();
     service_write(&mut land, sid, write("notes", "\"my address\""));
-    let entries = land.journal(JournalFilter { limit: 9, player: Some(sid), ..JournalFilter::default() }).unwrap();
+    let entries =
+        land.journal().latest(JournalFilter { limit: 9, player: Some(sid), ..JournalFilter::default() }).unwrap();
     assert_eq!(entries[0].note().detail, "writes notes");
     assert!(!format!("{entries:?}").contains("address"));
 }
@@ -222,7 +224,7 @@ fn an_auditor_cannot_try_values_against_the_journal() {
     let [yes, no] = ["true", "false"].map(|value| {
         let (mut land, sid, _) = farm();
         act(&mut land, "key", Action::Change(Some(sid), Box::new(Change::on(sid, write("flags", value)))));
-        land.journal(JournalFilter { limit: 9, ..JournalFilter::default() }).unwrap().remove(0)
+        land.journal().latest(JournalFilter { limit: 9, ..JournalFilter::default() }).unwrap().remove(0)
     });
     assert_eq!(yes, no);
 }
@@ -236,7 +238,7 @@ fn a_player_learns_of_no_document_from_the_journal() {
     }
 
     let filter = JournalFilter { limit: 9, player: Some(sid), redacted: true, ..JournalFilter::default() };
-    let entries = land.journal(filter).unwrap();
+    let entries = land.journal().latest(filter).unwrap();
     assert_eq!(entries.iter().map(|entry| entry.note().detail).collect::<Vec<_>>(), ["grants 5 acorns"; 2]);
     assert!(!format!("{entries:?}").contains("flags"), "{entries:?}");
 }
@@ -246,7 +248,7 @@ fn a_change_that_only_newer_rules_allow_keeps_its_key_unused() {
     let (mut land, sid, _) = farm();
     for edit in [write("diary", "1"), write("notes", "123456789012345678901")] {
         let rejected = act(&mut land, "k", Action::Change(Some(sid), Box::new(Change::on(sid, edit))));
-        assert_eq!((rejected.outcome.is_err(), land.journal_len()), (true, 0));
+        assert_eq!((rejected.outcome.is_err(), land.parts().journal.len()), (true, 0));
     }
 }
 
@@ -255,19 +257,22 @@ fn a_sign_ends_with_every_loss_of_the_field_and_the_soil_stays() {
     let losses: [fn(&mut Land, FieldId); 3] = [
         |land, field| _ = land.apply(Millis(20), &name("sid"), &Command::Abandon { field }),
         |land, field| _ = act(land, "take", Action::Keyed(KeyedCommand::Take(field, None))),
-        |land, field| land.play(field.chunk(), |play| play.give(field, &name("sid"), &name("scrat"))),
+        |land, field| land.fields_mut().play(field.chunk(), |play| play.give(field, &name("sid"), &name("scrat"))),
     ];
     for lose in losses {
         let (mut land, _, field) = farm();
         for name in ["sign", "carving", "soil"] {
             service_write(&mut land, field, write(name, "1"));
         }
-        assert_eq!((land.take_changed_documents().len(), land.field(field).version), (1, 1));
+        assert_eq!((land.notices().take_touched().documents.len(), land.field(field).version), (1, 1));
 
-        land.record_events();
+        land.notices().record_events();
         lose(&mut land, field);
         assert_eq!(["sign", "carving", "soil"].map(|name| has(&land, field, name)), [false, true, true]);
-        assert_eq!((land.take_events()[0].kind, land.take_changed_documents().len()), (EventKind::DocumentRemoved, 1));
+        assert_eq!(
+            (land.notices().take_events()[0].kind, land.notices().take_touched().documents.len()),
+            (EventKind::DocumentRemoved, 1)
+        );
     }
 }
 
@@ -293,9 +298,9 @@ fn a_deletion_waits_for_a_change_and_leaves_nothing_that_the_player_wrote() {
 #[test]
 fn only_services_read_the_events_of_documents() {
     let (mut land, sid, _) = farm();
-    land.record_events();
+    land.notices().record_events();
     land.act(Millis(1), &request("k", Action::Change(Some(sid), Box::new(Change::on(sid, write("flags", "1"))))));
-    let [event] = &land.take_events()[..] else { panic!("one event") };
+    let [event] = &land.notices().take_events()[..] else { panic!("one event") };
     assert!(event.names(sid) && !event.is_shown_to(sid) && event.origin.as_ref().unwrap().key == "k");
 }
 

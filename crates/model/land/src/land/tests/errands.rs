@@ -19,7 +19,7 @@ fn market(price: Option<u64>) -> (Land, Land, FieldId) {
 /// Has scrat pay for something, and returns the errand.
 fn pay(home: &mut Land, command: &Command) -> Errand {
     match home.apply_for(ASKER, Millis(1), &name("scrat"), command) {
-        Outcome::UnderWay(id) => home.errand(id).expect("it has just begun"),
+        Outcome::UnderWay(id) => home.activities().errand(id).expect("it has just begun"),
         other => panic!("it should be under way: {other:?}"),
     }
 }
@@ -47,12 +47,12 @@ fn a_field_changes_hands_with_all_that_is_on_it_and_its_owner_gets_the_price() {
     let concluded = home.conclude(&report, Mark(1, 2)).expect("it was under way");
     assert_eq!(concluded.ended, Some((ASKER, errand.id, report.outcome, vec![Mark(1, 2)])));
     assert_eq!(wallet(&home, "scrat"), 70, "what was not spent is back");
-    for payment in land.payments().collect::<Vec<_>>() {
-        home.receive(&payment);
+    for payment in land.accounts().payments().collect::<Vec<_>>() {
+        home.accounts_mut().receive_at(Millis(0), &payment);
     }
     assert_eq!(wallet(&home, "sid"), 130);
     audit(&[&land, &home]).unwrap();
-    assert_eq!((land.holdings(&name("sid")).0, land.holdings(&name("scrat")).0), (0, 1));
+    assert_eq!((land.fields().holdings(&name("sid")).0, land.fields().holdings(&name("scrat")).0), (0, 1));
 }
 
 #[test]
@@ -110,7 +110,7 @@ fn a_limit_above_the_balance_still_buys_what_the_balance_covers() {
         let (mut land, mut home, field) = market(Some(price));
         let errand = pay(&mut home, &Command::Buy { field, at_most: Acorns(200), version: None });
         let report = run(&mut land, &errand);
-        let heard = home.heard(&report).expect("it is decided");
+        let heard = home.activities().heard(&report).expect("it is decided");
         let ended =
             home.conclude(&report, Mark::default()).and_then(|concluded| concluded.ended).expect("it has ended");
         assert_eq!((&heard, wallet(&home, "scrat")), (&ended.2, left));
@@ -137,10 +137,10 @@ fn a_building_takes_its_price_out_of_the_world() {
     assert_eq!(free, Rejection::CostsMore { field, price: Acorns(25) });
     let command = Command::build(field, building, Acorns(25));
     let Outcome::UnderWay(id) = home.apply(Millis(1), &name("sid"), &command) else { panic!() };
-    let report = run(&mut land, &home.errand(id).unwrap());
+    let report = run(&mut land, &home.activities().errand(id).unwrap());
     assert_eq!(done(report.outcome.clone()).1.structures, [building]);
     home.conclude(&report, Mark::default());
-    assert_eq!((wallet(&home, "sid"), land.totals().gone), (75, Acorns(25)));
+    assert_eq!((wallet(&home, "sid"), land.parts().ledger.totals().gone), (75, Acorns(25)));
     audit(&[&land, &home]).unwrap();
 }
 
@@ -149,7 +149,8 @@ fn pending_errands_are_limited_and_listed_in_order() {
     let (_, mut home, field) = market(None);
     let errands: Vec<ErrandId> =
         (0..256).map(|_| pay(&mut home, &Command::Buy { field, at_most: Acorns(0), version: None }).id).collect();
-    let listed = |home: &Land, after| home.errands_after(after).map(|errand| errand.id).collect::<Vec<_>>();
+    let listed =
+        |home: &Land, after| home.parts().activities.errands_after(after).map(|errand| errand.id).collect::<Vec<_>>();
     assert_eq!(listed(&home, None), errands);
     assert_eq!(listed(&home, Some(errands[100])), errands[101..]);
     let outcome = home.apply(Millis(1), &name("scrat"), &Command::Buy { field, at_most: Acorns(0), version: None });

@@ -9,18 +9,22 @@ fn indexing_land() -> Land {
 }
 
 fn reports(land: &Land) -> Vec<EstateReport> {
-    land.reporting_chunks(None).flat_map(|chunk| land.estate_reports(chunk, |_| true)).collect()
+    land.parts()
+        .estate_reports
+        .chunks_after(None)
+        .flat_map(|chunk| land.estates().estate_reports(chunk, |_| true))
+        .collect()
 }
 
 fn deliver(land: &mut Land) {
     for report in reports(land) {
-        land.index_estate(&report);
-        land.acknowledge_estate(&report);
+        land.estates_mut().index_estate(&report);
+        land.estates_mut().acknowledge_estate(&report);
     }
 }
 
 fn indexed(land: &Land) -> Vec<u16> {
-    land.indexed_estate(&name("sid")).map(|(_, fields)| fields).collect()
+    land.estates().indexed_estate(&name("sid")).map(|(_, fields)| fields).collect()
 }
 
 #[test]
@@ -34,12 +38,12 @@ fn a_farm_is_one_report_and_a_late_report_or_acknowledgement_changes_nothing() {
     for field in fields {
         done(land.apply(Millis(0), &name("sid"), &Command::Abandon { field }));
     }
-    land.acknowledge_estate(&early);
-    assert!(land.owes_estate_reports());
+    land.estates_mut().acknowledge_estate(&early);
+    assert!(land.estates().owes_estate_reports());
 
     deliver(&mut land);
-    land.index_estate(&early);
-    assert_eq!((indexed(&land), land.owes_estate_reports()), (vec![], false));
+    land.estates_mut().index_estate(&early);
+    assert_eq!((indexed(&land), land.estates().owes_estate_reports()), (vec![], false));
 }
 
 #[test]
@@ -50,24 +54,25 @@ fn land_from_before_the_upgrade_is_backfilled_alike_with_and_without_a_restart()
     for (player, nth) in [("sid", 1), ("diego", 2), ("manny", 0)] {
         claim(&mut land, player, fields[nth]);
     }
-    assert!(!land.owes_estate_reports() && land.player_state(&name("sid"), Millis(0)).estate.is_none());
+    assert!(!land.estates().owes_estate_reports() && land.player_state(&name("sid"), Millis(0)).estate.is_none());
 
     land.raise(FeatureLevel::FOURTH);
     let pages = land.take_changes().into_iter().filter_map(|(key, page)| Some((key, page?)));
-    let mut restarted = Land::restore(land.seed, land.rules.clone(), pages, [(chunk, [0; 0]); 0]).unwrap();
-    assert_eq!(restarted.chunks_to_backfill().collect::<Vec<_>>(), [chunk]);
+    let mut restarted = Land::restore(land.env.seed, land.env.rules.clone(), pages, [(chunk, [0; 0]); 0]).unwrap();
+    assert_eq!(restarted.estates().chunks_to_backfill().collect::<Vec<_>>(), [chunk]);
 
-    land.backfill(chunk);
-    restarted.backfill(chunk);
+    land.estates_mut().backfill(chunk);
+    restarted.estates_mut().backfill(chunk);
     assert_eq!(reports(&land), reports(&restarted));
     deliver(&mut land);
-    assert_eq!((indexed(&land), land.pending_estate_reports()), (vec![1], 0));
+    assert_eq!((indexed(&land), land.estates().pending_estate_reports()), (vec![1], 0));
 }
 
 #[test]
 fn a_recovery_corrects_the_index_whichever_end_has_lost_its_history() {
     let (mut low, field) = (indexing_land(), claimable(1)[0]);
-    let (of_chunk, of_player) = (Bucket::of_chunk(low.seed, field.chunk()), Bucket::of_player(low.seed, &name("sid")));
+    let (of_chunk, of_player) =
+        (Bucket::of_chunk(low.env.seed, field.chunk()), Bucket::of_player(low.env.seed, &name("sid")));
     let (source, home, middle) =
         (usize::from(of_chunk > of_player), usize::from(of_chunk < of_player), of_chunk.max(of_player));
     low.take_changes();
@@ -78,8 +83,8 @@ fn a_recovery_corrects_the_index_whichever_end_has_lost_its_history() {
         let mut lands = before.clone();
         let deliver = |lands: &mut [Land; 2]| {
             for report in reports(&lands[source]) {
-                lands[home].index_estate(&report);
-                lands[source].acknowledge_estate(&report);
+                lands[home].estates_mut().index_estate(&report);
+                lands[source].estates_mut().acknowledge_estate(&report);
             }
         };
         claim(&mut lands[source], "sid", field);
@@ -105,7 +110,7 @@ fn restart(land: &mut Land, store: &mut Store) -> usize {
     }
 
     let mut restarted = reopen(land, store).unwrap();
-    restarted.raise(land.level);
+    restarted.raise(land.env.level);
     assert!(restarted.parts.estate_index.entries().eq(land.parts.estate_index.entries()));
     assert_eq!(reports(&restarted), reports(land));
     *land = restarted;
@@ -113,12 +118,17 @@ fn restart(land: &mut Land, store: &mut Store) -> usize {
 }
 
 fn reopen(land: &Land, store: &Store) -> Result<Land, PageError> {
-    Land::restore(land.seed, land.rules.clone(), store.clone(), std::iter::empty::<(ChunkId, Vec<u8>)>())
+    Land::restore(land.env.seed, land.env.rules.clone(), store.clone(), std::iter::empty::<(ChunkId, Vec<u8>)>())
 }
 
 fn index(land: &mut Land, players: std::ops::Range<u32>, cx: u32) {
     for player in players.map(|nth| name(&format!("p{nth}"))) {
-        land.index_estate(&EstateReport { chunk: ChunkId::new(cx, 0).unwrap(), player, fields: 1, version: 1 });
+        land.estates_mut().index_estate(&EstateReport {
+            chunk: ChunkId::new(cx, 0).unwrap(),
+            player,
+            fields: 1,
+            version: 1,
+        });
     }
 }
 
@@ -142,12 +152,12 @@ fn small_estates_share_pages_through_an_upgrade_growth_deletion_a_split_and_a_me
     let whole: Vec<_> = land.parts.estate_index.entries().collect();
     let middle = Bucket(1 << 15);
     let mut child = land.split_off(middle);
-    let mut moved: Store = store.extract_if(.., |key, _| key.bucket(land.seed) >= Some(middle)).collect();
+    let mut moved: Store = store.extract_if(.., |key, _| key.bucket(land.env.seed) >= Some(middle)).collect();
     restart(&mut land, &mut store);
     restart(&mut child, &mut moved);
 
     land.absorb(child);
-    store.extend(moved.into_iter().filter(|(key, _)| key.bucket(land.seed).is_some()));
+    store.extend(moved.into_iter().filter(|(key, _)| key.bucket(land.env.seed).is_some()));
     restart(&mut land, &mut store);
     assert!(land.parts.estate_index.entries().eq(whole));
 
@@ -168,9 +178,9 @@ fn a_report_has_a_page_only_if_it_is_pending_at_a_checkpoint() {
     claim(&mut land, "diego", fields[2]);
     restart(&mut land, &mut store);
     for (report, left) in reports(&land).iter().zip([1, 0]) {
-        land.acknowledge_estates(&[report.id()]);
+        land.estates_mut().acknowledge_estates(&[report.id()]);
         assert_eq!(restart(&mut land, &mut store), 1);
-        assert_eq!(land.pending_estate_reports(), left);
+        assert_eq!(land.estates().pending_estate_reports(), left);
     }
 }
 
@@ -179,7 +189,12 @@ fn a_tombstone_lasts_a_week() {
     let (mut land, mut store) = (indexing_land(), Store::new());
     land.raise(FeatureLevel::FIFTH);
     index(&mut land, 0..2, 0);
-    land.index_estate(&EstateReport { chunk: ChunkId::new(0, 0).unwrap(), player: name("p0"), fields: 0, version: 2 });
+    land.estates_mut().index_estate(&EstateReport {
+        chunk: ChunkId::new(0, 0).unwrap(),
+        player: name("p0"),
+        fields: 0,
+        version: 2,
+    });
 
     for entries in [2, 2, 2, 2, 2, 2, 2, 1] {
         assert!(land.needs_ticks());

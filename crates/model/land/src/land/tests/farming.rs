@@ -13,7 +13,7 @@ fn a_claimed_field_has_its_owner_and_the_next_claimer_is_told_who() {
     let sid = Rejection::AlreadyOwned { field, owner: name("sid") };
     assert_eq!(refused(&mut land, 6, "scrat", &Command::Claim { field, character: VOLE }), sid);
     assert_eq!(refused(&mut land, 6, "sid", &Command::Claim { field, character: VOLE }), sid, "one's own field too");
-    assert_eq!((land.owned_fields(), land.holdings(&name("sid"))), (1, (1, Acorns(0))));
+    assert_eq!((land.parts().ownership.owned(), land.fields().holdings(&name("sid"))), (1, (1, Acorns(0))));
 }
 
 #[test]
@@ -67,7 +67,7 @@ fn a_crop_ripens_with_time_and_its_harvest_travels_to_the_wallet() {
     assert_eq!(again, Rejection::AlreadyPlanted { field, crop: MOSS });
     let (deed, view) = done(land.apply(Millis(11_000), &sid, &Command::Harvest { field }));
     assert_eq!((deed, view.crop, view.version), (Deed::Harvested(Acorns(11)), None, 3));
-    assert_eq!(land.holdings(&sid), (1, Acorns(11)));
+    assert_eq!(land.fields().holdings(&sid), (1, Acorns(11)));
     assert_eq!(refused(&mut land, 11_001, "sid", &Command::Harvest { field }), Rejection::NothingPlanted { field });
 }
 
@@ -169,7 +169,7 @@ fn an_abandoned_field_is_bare_and_free_and_its_version_goes_on() {
     let (deed, view) = done(land.apply(Millis(0), &sid, &Command::Abandon { field }));
     assert_eq!(deed, Deed::Abandoned);
     assert_eq!(view, FieldView { version: 5, ..super::land().field(field) });
-    assert_eq!((land.owned_fields(), land.holdings(&sid)), (0, (0, Acorns(0))));
+    assert_eq!((land.parts().ownership.owned(), land.fields().holdings(&sid)), (0, (0, Acorns(0))));
     let (_, view) = done(land.apply(Millis(0), &name("scrat"), &Command::Claim { field, character: VOLE }));
     assert_eq!((view.owner, view.structures.len(), view.version), (Some(name("scrat")), 0, 6));
 }
@@ -203,7 +203,7 @@ fn a_view_shows_the_owned_fields_inside_it_by_packed_id_and_only_of_kept_chunks(
     owned.sort_unstable();
     let rect = Rect::new(FieldId::new(1_020, 2_010).unwrap(), 130, 90).unwrap();
     let seen = |keep: fn(ChunkId) -> bool| -> Vec<FieldId> {
-        land.fields_in(rect, keep).into_iter().map(|view| view.field).collect()
+        land.fields().fields_in(rect, keep).into_iter().map(|view| view.field).collect()
     };
     let inside: Vec<FieldId> = owned.iter().copied().filter(|field| rect.contains(*field)).collect();
     assert!(inside.len() > 50 && inside.len() < owned.len());

@@ -35,13 +35,13 @@ impl Paged {
     }
 
     pub fn act(&mut self, now: u64, request: &ActionRequest) -> Acted {
-        self.load(self.land.segments_for(request).filter(|page| self.land.lacks_page(*page)).collect());
+        self.load(self.land.journal().segments_for(request).filter(|page| self.land.lacks_page(*page)).collect());
         self.land.act(Millis(now), request).0
     }
 
     pub fn journal(&mut self, filter: JournalFilter) -> Vec<JournalEntry> {
         loop {
-            match self.land.journal(filter) {
+            match self.land.journal().latest(filter) {
                 Ok(entries) => return entries,
                 Err(missing) => self.load(missing),
             }
@@ -72,7 +72,7 @@ impl Paged {
 
     pub fn restart(&mut self) {
         checkpoint(&mut self.land, &mut self.store);
-        let level = self.land.level;
+        let level = self.land.env.level;
         self.land = reopen(&self.store).unwrap();
         self.land.raise(level);
     }
@@ -87,7 +87,7 @@ impl Paged {
                     store.extend(half.map(|(id, page)| (PageKey::JournalSegment(id), page)));
                 }
             } else {
-                let goes = key.bucket(self.land.seed).is_some_and(|bucket| bucket >= first);
+                let goes = key.bucket(self.land.env.seed).is_some_and(|bucket| bucket >= first);
                 if goes { &mut child.store } else { &mut self.store }.insert(key, page);
             }
         }
@@ -124,7 +124,7 @@ impl World {
 
     fn act(&mut self, now: u64, request: &ActionRequest) -> Acted {
         match &mut self.right {
-            Some((first, right)) if request.action.bucket(right.land.seed) >= *first => right.act(now, request),
+            Some((first, right)) if request.action.bucket(right.land.env.seed) >= *first => right.act(now, request),
             _ => self.left.act(now, request),
         }
     }
@@ -202,7 +202,7 @@ fn evictions_restarts_splits_and_merges_change_no_answer_and_no_page() {
             calm.evict();
             restless.evict();
             assert!(calm.store == restless.store, "seed {seed}: replicas have different pages");
-            assert_eq!(restless.land.journal_len(), released.land.journal_len());
+            assert_eq!(restless.land.parts().journal.len(), released.land.parts().journal.len());
         }
     }
 }
@@ -221,7 +221,7 @@ fn a_daily_grant_loads_nothing_writes_each_entry_once_and_levels_off() {
         shard.land.tick(24);
         written += shard.land.clone().take_changes().iter().flat_map(|(_, page)| page).map(Vec::len).sum::<usize>();
         shard.evict();
-        levels.push((shard.land.journal_len(), shard.store.len(), shard.land.heap_bytes()));
+        levels.push((shard.land.parts().journal.len(), shard.store.len(), shard.land.heap_bytes()));
         if day == 89 {
             assert!(written < size(&shard.store) * 3 / 2, "{written} bytes written for {}", size(&shard.store));
         }
@@ -262,7 +262,7 @@ fn a_damaged_or_missing_segment_is_refused() {
         shard.land.tick(key % 2);
     }
     shard.evict();
-    let wanted = shard.land.segments_for(&grant(1, 0)).next().unwrap();
+    let wanted = shard.land.journal().segments_for(&grant(1, 0)).next().unwrap();
     let page = &shard.store[&wanted.key()];
 
     assert!(shard.land.load_page(wanted, None).is_err());

@@ -79,7 +79,7 @@ impl Valley {
 
     /// Delivers every errand and payment twice, and returns the outcome for the player.
     fn complete(&mut self, mut outcome: Outcome) -> Outcome {
-        while let Some(errand) = { self.home.errands_after(None).next() } {
+        while let Some(errand) = { self.home.parts().activities.errands_after(None).next() } {
             let receiver = if errand.chore.chunk().is_some() { &mut self.land } else { &mut self.home };
             let report = [0, 1].map(|_| receiver.run(self.now, &errand).unwrap().report)[1].clone();
             let ended = self.home.conclude(&report, Mark::default()).unwrap().ended;
@@ -90,14 +90,14 @@ impl Valley {
     }
 
     fn pay(&mut self) {
-        while let Some(payment) = { self.land.payments().next() } {
-            self.home.receive_at(self.now, &payment);
-            self.home.receive_at(self.now, &payment);
-            self.land.settle(payment.from, &payment.player, payment.seq);
+        while let Some(payment) = { self.land.accounts().payments().next() } {
+            self.home.accounts_mut().receive_at(self.now, &payment);
+            self.home.accounts_mut().receive_at(self.now, &payment);
+            self.land.accounts_mut().settle(payment.from, &payment.player, payment.seq);
         }
-        while let Some(payment) = { self.home.payments().next() } {
-            self.home.receive_at(self.now, &payment);
-            self.home.settle(payment.from, &payment.player, payment.seq);
+        while let Some(payment) = { self.home.accounts().payments().next() } {
+            self.home.accounts_mut().receive_at(self.now, &payment);
+            self.home.accounts_mut().settle(payment.from, &payment.player, payment.seq);
         }
         audit(&[&self.land, &self.home]).unwrap();
     }
@@ -132,7 +132,7 @@ impl Valley {
     }
 
     fn progress(&self, player: &str) -> Progress {
-        self.home.progress(&name(player))
+        self.home.accounts().progress(&name(player))
     }
 }
 

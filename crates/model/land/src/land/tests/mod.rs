@@ -19,10 +19,10 @@ mod trades;
 
 use super::*;
 use crate::*;
-use intershard::{EstateReport, Payment};
+use intershard::{Asker, EstateReport, Payment};
 use std::collections::{BTreeMap, BTreeSet};
+use world::{Acorns, CharacterId, Command, CropId, Deed, Outcome, PlayerName, Rejection, Terrain};
 use world::{Block, Bucket, Census, ChunkId, FieldId, FieldView, PlayerView, Rect, World, Zoom};
-use world::{CharacterId, CropId, Deed, Rejection, Terrain};
 
 const SMALL: &str = include_str!("../../../../world/tests/small.toml");
 const ASKER: Asker = Asker(7, 8);
@@ -82,13 +82,18 @@ pub(super) fn refused(land: &mut Land, now: u64, player: &str, command: &Command
 
 /// Everything that can be seen of a land.
 pub(super) fn everything(land: &Land) -> (Vec<FieldView>, Vec<Payment>, Totals, u64) {
-    let views = land.resident().flat_map(|chunk| {
+    let views = land.parts().chunks.resident().flat_map(|chunk| {
         (0..4_096)
             .filter_map(move |offset| chunk.field(offset))
             .map(|field| land.field(field))
             .filter(|view| view.version > 0)
     });
-    (views.collect(), land.payments().collect(), land.totals(), land.owned_fields())
+    (
+        views.collect(),
+        land.accounts().payments().collect(),
+        land.parts().ledger.totals(),
+        land.parts().ownership.owned(),
+    )
 }
 
 pub(super) fn claim(land: &mut Land, player: &str, field: FieldId) {

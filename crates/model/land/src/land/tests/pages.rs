@@ -64,7 +64,7 @@ fn lived_in() -> (Land, Pages, Vec<FieldId>) {
         done(land.apply(Millis(now), &sid, &command));
     }
     let from = Bucket(77);
-    land.receive(&Payment::new(from, sid, 4, Acorns(9)));
+    land.accounts_mut().receive_at(Millis(0), &Payment::new(from, sid, 4, Acorns(9)));
     let mut store = Pages::new();
     checkpoint(&mut land, &mut store);
     (land, store, fields)
@@ -108,13 +108,13 @@ fn a_restored_land_is_the_land_that_was_written() {
     let (land, store, fields) = lived_in();
     let mut restored = reopen(&store).unwrap();
     assert_eq!(restored.readiness(fields[0].chunk()), Readiness::Stored);
-    assert_eq!(restored.owned_fields(), 3, "known without any chunk");
-    assert_eq!(restored.holdings(&name("sid")), (3, Acorns(11)));
+    assert_eq!(restored.parts().ownership.owned(), 3, "known without any chunk");
+    assert_eq!(restored.fields().holdings(&name("sid")), (3, Acorns(11)));
     load_all(&mut restored, &store);
     assert_eq!(everything(&restored), everything(&land));
     assert_eq!(restored.player(&name("sid")), land.player(&name("sid")));
-    restored.receive(&Payment::new(Bucket(77), name("sid"), 4, Acorns(9)));
-    assert_eq!(restored.totals(), land.totals(), "it remembers which payments it took");
+    restored.accounts_mut().receive_at(Millis(0), &Payment::new(Bucket(77), name("sid"), 4, Acorns(9)));
+    assert_eq!(restored.parts().ledger.totals(), land.parts().ledger.totals(), "it remembers which payments it took");
     assert_eq!(restored.take_changes(), [], "and has nothing new to write");
     let world = small();
     let whole = store.iter().map(|(key, page)| (*key, page));
@@ -127,7 +127,7 @@ fn from_feature_level_2_on_chunks_name_their_owners_and_older_lists_count_for_th
     let (mut land, mut store, fields) = lived_in();
     let far = ChunkId::new(9_000, 9_000).unwrap();
     let far: Vec<FieldId> = (0..4_096).filter_map(|offset| far.field(offset)).collect();
-    let far = far.into_iter().find(|field| land.terrain.at(*field).claimable()).expect("it has some land");
+    let far = far.into_iter().find(|field| land.env.terrain.at(*field).claimable()).expect("it has some land");
     claim(&mut land, "sid", far);
     checkpoint(&mut land, &mut store);
     let lists = |store: &Pages| store.keys().filter(|key| matches!(key, PageKey::Estate(_))).count();
@@ -140,10 +140,14 @@ fn from_feature_level_2_on_chunks_name_their_owners_and_older_lists_count_for_th
     assert_eq!(lists(&store), 1, "the old list stays, and nobody gets another");
     let restored = reopen(&store).unwrap();
     for player in ["sid", "manny"].map(name) {
-        assert_eq!(restored.holdings(&player), land.holdings(&player), "{player}");
-        assert_eq!(restored.estate(&player), land.estate(&player), "{player}");
+        assert_eq!(restored.fields().holdings(&player), land.fields().holdings(&player), "{player}");
+        assert_eq!(
+            restored.parts().ownership.chunks_of(&player),
+            land.parts().ownership.chunks_of(&player),
+            "{player}"
+        );
     }
-    assert_eq!((restored.owned_fields(), restored.estate(&name("sid")).len()), (4, 2));
+    assert_eq!((restored.parts().ownership.owned(), restored.parts().ownership.chunks_of(&name("sid")).len()), (4, 2));
 
     // Nobody has land there any more, whatever the old list says.
     for (player, field) in [("sid", fields[0]), ("sid", fields[3]), ("manny", fields[2])] {
@@ -151,7 +155,10 @@ fn from_feature_level_2_on_chunks_name_their_owners_and_older_lists_count_for_th
     }
     checkpoint(&mut land, &mut store);
     let restored = reopen(&store).unwrap();
-    assert_eq!((restored.owned_fields(), restored.estate(&name("sid"))), (1, &[(far.chunk(), 1)][..]));
+    assert_eq!(
+        (restored.parts().ownership.owned(), restored.parts().ownership.chunks_of(&name("sid"))),
+        (1, &[(far.chunk(), 1)][..])
+    );
 }
 
 #[test]
@@ -193,7 +200,7 @@ fn a_changed_chunk_stays_and_a_clean_one_leaves_and_comes_back() {
     done(land.apply(Millis(0), &name("scrat"), &Command::Abandon { field: fields[2] }));
     checkpoint(&mut land, &mut store);
     assert!(land.evict(chunk) && !land.evict(chunk));
-    assert_eq!((land.readiness(chunk), land.resident().count()), (Readiness::Stored, 0));
+    assert_eq!((land.readiness(chunk), land.parts().chunks.resident().count()), (Readiness::Stored, 0));
     land.load_chunk(chunk, &store[&PageKey::Chunk(chunk)]).unwrap();
     assert_eq!(everything(&land).0[0], before.0[0]);
     assert_eq!(land.field(fields[2]).version, 4, "an abandoned field's version survives");
@@ -211,23 +218,23 @@ fn chunks_in_use_stay_and_others_are_evicted_and_the_account_of_memory_is_exact(
     for field in &fields {
         claim(&mut land, "scrat", *field);
     }
-    assert_eq!(land.chunk_bytes(), 0, "counted with the checkpoint");
+    assert_eq!(land.parts().chunks.resident_bytes(), 0, "counted with the checkpoint");
     checkpoint(&mut land, &mut store);
-    let full = land.chunk_bytes();
+    let full = land.parts().chunks.resident_bytes();
     assert_eq!(land.evict_cold(full), 0, "all were used of late: they are passed by once");
     land.field(fields[2]);
     done(land.apply(Millis(0), &name("scrat"), &Command::Offer { field: fields[3], price: Some(Acorns(1)) }));
     assert_eq!(land.evict_cold(1), 1, "no more leave than must");
     assert_eq!(land.evict_cold(full), 3);
-    let resident: Vec<ChunkId> = land.resident().collect();
+    let resident: Vec<ChunkId> = land.parts().chunks.resident().collect();
     assert_eq!(resident, [fields[2].chunk(), fields[3].chunk()], "one was looked at, one has changed");
     assert_eq!(land.evict_cold(full), 1, "and nobody looked at it since");
     assert_eq!(land.evict_cold(full), 0, "what has changed stays");
     done(land.apply(Millis(0), &name("scrat"), &Command::Offer { field: fields[3], price: None }));
     checkpoint(&mut land, &mut store);
-    assert_eq!((land.evict_cold(full), land.evict_cold(full), land.chunk_bytes()), (0, 1, 0));
+    assert_eq!((land.evict_cold(full), land.evict_cold(full), land.parts().chunks.resident_bytes()), (0, 1, 0));
     load_all(&mut land, &store);
-    assert_eq!(land.chunk_bytes(), full, "the same chunks again");
+    assert_eq!(land.parts().chunks.resident_bytes(), full, "the same chunks again");
 }
 
 #[test]
@@ -421,5 +428,8 @@ fn ownership_survives_a_merge_with_a_child_from_another_nodes_checkpoint() {
     one.absorb(child);
     ours.extend(theirs.into_iter().filter(|(key, _)| moves(key)));
     checkpoint(&mut one, &mut ours);
-    assert_eq!((one.owned_fields(), reopen(&ours).expect("the pages were made by us").owned_fields()), (2, 2));
+    assert_eq!(
+        (one.parts().ownership.owned(), reopen(&ours).expect("the pages were made by us").parts().ownership.owned()),
+        (2, 2)
+    );
 }

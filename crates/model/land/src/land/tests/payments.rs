@@ -25,20 +25,20 @@ fn a_payment_is_taken_once_however_often_it_comes() {
     let ((mut source, field, from), mut home) = (farm(), land());
     home.apply(Millis(0), &name("sid"), &Command::Register);
     harvest(&mut source, "sid", field);
-    let payments: Vec<Payment> = source.payments().collect();
+    let payments: Vec<Payment> = source.accounts().payments().collect();
     assert_eq!(payments, [Payment::new(from, name("sid"), 1, Acorns(11))]);
     for _ in 0..3 {
-        home.receive(&payments[0]);
+        home.accounts_mut().receive_at(Millis(0), &payments[0]);
         assert_eq!(wallet(&home, "sid"), Some(Acorns(111)));
         audit(&[&source, &home]).unwrap();
     }
     for _ in 0..3 {
-        source.settle(from, &name("sid"), 1);
-        assert_eq!(source.payments().count(), 0);
-        assert_eq!(source.holdings(&name("sid")), (1, Acorns(0)));
+        source.accounts_mut().settle(from, &name("sid"), 1);
+        assert_eq!(source.accounts().payments().count(), 0);
+        assert_eq!(source.fields().holdings(&name("sid")), (1, Acorns(0)));
         audit(&[&source, &home]).unwrap();
     }
-    home.receive(&payments[0]);
+    home.accounts_mut().receive_at(Millis(0), &payments[0]);
     assert_eq!(wallet(&home, "sid"), Some(Acorns(111)), "a late duplicate, after all was settled");
 }
 
@@ -48,27 +48,37 @@ fn acorns_harvested_while_a_payment_is_under_way_go_with_the_next() {
     for _ in 0..3 {
         harvest(&mut source, "sid", field);
     }
-    assert_eq!(source.payments().map(|payment| (payment.seq, payment.amount)).collect::<Vec<_>>(), [(1, Acorns(11))]);
-    assert_eq!(source.holdings(&sid), (1, Acorns(33)));
-    source.settle(from, &sid, 2);
-    source.settle(from, &sid, 0);
-    source.settle(from, &name("scrat"), 1);
-    assert_eq!(source.holdings(&sid), (1, Acorns(33)), "an acknowledgement of another payment changes nothing");
-    source.settle(from, &sid, 1);
-    assert_eq!(source.payments().map(|payment| (payment.seq, payment.amount)).collect::<Vec<_>>(), [(2, Acorns(22))]);
-    source.settle(from, &sid, 1);
-    assert_eq!(source.holdings(&sid), (1, Acorns(22)), "an old answer does not settle the next payment");
-    source.settle(from, &sid, 2);
+    assert_eq!(
+        source.accounts().payments().map(|payment| (payment.seq, payment.amount)).collect::<Vec<_>>(),
+        [(1, Acorns(11))]
+    );
+    assert_eq!(source.fields().holdings(&sid), (1, Acorns(33)));
+    source.accounts_mut().settle(from, &sid, 2);
+    source.accounts_mut().settle(from, &sid, 0);
+    source.accounts_mut().settle(from, &name("scrat"), 1);
+    assert_eq!(
+        source.fields().holdings(&sid),
+        (1, Acorns(33)),
+        "an acknowledgement of another payment changes nothing"
+    );
+    source.accounts_mut().settle(from, &sid, 1);
+    assert_eq!(
+        source.accounts().payments().map(|payment| (payment.seq, payment.amount)).collect::<Vec<_>>(),
+        [(2, Acorns(22))]
+    );
+    source.accounts_mut().settle(from, &sid, 1);
+    assert_eq!(source.fields().holdings(&sid), (1, Acorns(22)), "an old answer does not settle the next payment");
+    source.accounts_mut().settle(from, &sid, 2);
     harvest(&mut source, "sid", field);
-    assert_eq!(source.payments().map(|payment| payment.seq).collect::<Vec<_>>(), [3], "numbers go on");
+    assert_eq!(source.accounts().payments().map(|payment| payment.seq).collect::<Vec<_>>(), [3], "numbers go on");
 }
 
 #[test]
 fn acorns_may_arrive_before_their_player_registers() {
     let ((mut source, field, _), mut home) = (farm(), land());
     harvest(&mut source, "sid", field);
-    for payment in source.payments() {
-        home.receive(&payment);
+    for payment in source.accounts().payments() {
+        home.accounts_mut().receive_at(Millis(0), &payment);
     }
     assert_eq!(wallet(&home, "sid"), None, "not in the world yet");
     audit(&[&source, &home]).unwrap();
@@ -84,7 +94,7 @@ fn payments_from_two_buckets_do_not_shadow_each_other() {
     let mut home = land();
     home.apply(Millis(0), &name("sid"), &Command::Register);
     for (from, seq) in [(9, 1), (3, 1), (9, 2), (3, 1), (9, 1)] {
-        home.receive(&Payment::new(Bucket(from), name("sid"), seq, Acorns(10)));
+        home.accounts_mut().receive_at(Millis(0), &Payment::new(Bucket(from), name("sid"), seq, Acorns(10)));
     }
     assert_eq!(wallet(&home, "sid"), Some(Acorns(130)));
 }
@@ -92,8 +102,8 @@ fn payments_from_two_buckets_do_not_shadow_each_other() {
 #[test]
 fn a_payment_without_a_number_was_never_sent() {
     let mut home = land();
-    home.receive(&Payment::new(Bucket(1), name("sid"), 0, Acorns(10)));
-    assert_eq!((home.totals(), home.take_changes()), (Totals::default(), vec![]));
+    home.accounts_mut().receive_at(Millis(0), &Payment::new(Bucket(1), name("sid"), 0, Acorns(10)));
+    assert_eq!((home.parts().ledger.totals(), home.take_changes()), (Totals::default(), vec![]));
 }
 
 #[test]
@@ -106,29 +116,31 @@ fn acorns_in_transit_count_once_although_outbox_and_wallet_are_read_at_different
         let mut play = |source: &mut Land, home: &mut Land, harvests: bool| {
             let mut harvested = 0;
             for _ in 0..xorshift(&mut seed) % 6 {
-                let payment = source.payments().next();
+                let payment = source.accounts().payments().next();
                 match (xorshift(&mut seed) % 3, payment) {
                     (0, _) if harvests => {
                         harvest(source, "sid", field);
                         harvested += 11;
                     }
-                    (1, Some(payment)) => home.receive(&payment),
-                    (2, Some(payment)) if home.has_received(&payment) => source.settle(from, &sid, payment.seq),
+                    (1, Some(payment)) => home.accounts_mut().receive_at(Millis(0), &payment),
+                    (2, Some(payment)) if home.parts().ledger.wallets().has_received(&payment) => {
+                        source.accounts_mut().settle(from, &sid, payment.seq);
+                    }
                     _ => {}
                 }
             }
             harvested
         };
         let all = 100 + play(&mut source, &mut home, true);
-        let dues = source.dues(&sid);
+        let dues = source.accounts().dues(&sid);
         play(&mut source, &mut home, false);
-        let (wallet, pending) = (wallet(&home, "sid").unwrap().0, home.lacks(&sid, &dues).0);
+        let (wallet, pending) = (wallet(&home, "sid").unwrap().0, home.accounts().lacks(&sid, &dues).0);
         assert_eq!(wallet + pending, all, "{dues:?}");
         on_their_way += usize::from(pending > 0);
         // What is harvested in the meantime may count or not, but nothing else changes.
-        let dues = source.dues(&sid);
+        let dues = source.accounts().dues(&sid);
         let more = play(&mut source, &mut home, true);
-        let seen = self::wallet(&home, "sid").unwrap().0 + home.lacks(&sid, &dues).0;
+        let seen = self::wallet(&home, "sid").unwrap().0 + home.accounts().lacks(&sid, &dues).0;
         assert!((all..=all + more).contains(&seen), "{seen} of {all} to {}", all + more);
     }
     assert!(on_their_way > 50, "{on_their_way}");
@@ -142,11 +154,11 @@ fn the_audit_notices_acorns_from_nowhere_and_acorns_gone() {
     audit(&[&source, &home]).unwrap();
 
     let mut forged = home.clone();
-    forged.receive(&Payment::new(Bucket(from.0 ^ 1), name("sid"), 1, Acorns(5)));
+    forged.accounts_mut().receive_at(Millis(0), &Payment::new(Bucket(from.0 ^ 1), name("sid"), 1, Acorns(5)));
     let law = "wallets + outboxes + set aside + gone = granted + harvested";
     assert_eq!(audit(&[&source, &forged]), Err(Imbalance { law, left: 116, right: 111 }));
 
-    source.settle(from, &name("sid"), 1);
+    source.accounts_mut().settle(from, &name("sid"), 1);
     assert_eq!(audit(&[&source, &home]), Err(Imbalance { law, left: 100, right: 111 }), "settled, yet never received");
 }
 
@@ -157,7 +169,7 @@ fn a_harvest_worth_nothing_owes_nothing() {
     let (mut land, field) = (Land::new(world.seed, world.rules), claimable(1)[0]);
     claim(&mut land, "sid", field);
     harvest(&mut land, "sid", field);
-    assert_eq!((land.payments().count(), land.holdings(&name("sid"))), (0, (1, Acorns(0))));
+    assert_eq!((land.accounts().payments().count(), land.fields().holdings(&name("sid"))), (0, (1, Acorns(0))));
 }
 
 #[test]
@@ -171,15 +183,15 @@ fn an_idle_channel_expires_and_its_successor_pays_exactly_once() {
         source.raise(FeatureLevel::FIFTH);
         harvest(&mut source, "sid", field);
         (0..30 * 24).for_each(|_| source.tick(1));
-        let payment = source.payments().next().expect("a payment in flight does not expire");
+        let payment = source.accounts().payments().next().expect("a payment in flight does not expire");
         let seq = payment.seq;
         sent.push(payment);
         audit(&[&source, &home]).unwrap();
 
         for payment in sent.iter().chain(&sent) {
-            home.receive(payment);
+            home.accounts_mut().receive_at(Millis(0), payment);
         }
-        source.settle(from, &name("sid"), seq);
+        source.accounts_mut().settle(from, &name("sid"), seq);
         assert_eq!(wallet(&home, "sid"), Some(Acorns(expected)));
 
         (0..8 * 24).for_each(|_| source.tick(1));

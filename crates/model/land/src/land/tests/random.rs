@@ -56,8 +56,8 @@ fn step(land: &mut Land, step: &Step) -> (Option<Outcome>, Vec<FieldView>) {
                 return (Some(run.report.outcome), run.changes.iter().map(|(field, _)| land.field(*field)).collect());
             }
         }
-        Step::Receive(payment) => land.receive(payment),
-        Step::Settle(payment) => land.settle(payment.from, &payment.player, payment.seq),
+        Step::Receive(payment) => land.accounts_mut().receive_at(Millis(0), payment),
+        Step::Settle(payment) => land.accounts_mut().settle(payment.from, &payment.player, payment.seq),
         Step::Conclude(report) => _ = land.conclude(report, Mark::default()),
     }
     (None, Vec::new())
@@ -103,7 +103,7 @@ fn command(dice: &mut Dice, fields: &[FieldId], land: &Land) -> (PlayerName, Com
 fn bargain(dice: &mut Dice, now: Millis, fields: &[FieldId], [land, home]: [&Land; 2]) -> (PlayerName, Bargain) {
     let players = ["sid", "scrat", "manny", "diego"].map(name);
     let [player, with] = [0, 1].map(|_| players[usize::from(dice.id(4))]);
-    let open = home.trades(&player, now).into_iter().find(|trade| trade.state == TradeState::Open);
+    let open = home.activities().trades(&player, now).into_iter().find(|trade| trade.state == TradeState::Open);
     if let Some(trade) = open {
         let id = trade.offer.id;
         return (player, if dice.below(5) > 0 { Bargain::Accept(id) } else { Bargain::Decline(id) });
@@ -148,7 +148,7 @@ fn game(seed: u64, steps: u64) -> [Vec<Step>; 2] {
         };
         step([&mut source, &mut home][side], &played[side][played[side].len() - 1]);
         // Errands and their reports are lost, doubled and late, too.
-        sent.extend(home.errands_after(None));
+        sent.extend(home.parts().activities.errands_after(None));
         for _ in 0..dice.below(4) {
             if !sent.is_empty() {
                 let errand = sent[usize::try_from(dice.below(sent.len() as u64)).expect("few")].clone();
@@ -166,7 +166,7 @@ fn game(seed: u64, steps: u64) -> [Vec<Step>; 2] {
             sent.drain(..20);
         }
         for (side, land) in [&source, &home].into_iter().enumerate() {
-            late.extend(land.payments().map(|payment| (side, payment)));
+            late.extend(land.accounts().payments().map(|payment| (side, payment)));
         }
         late.dedup();
         // Messages are lost, doubled and late, but a settlement is only ever sent after its payment was received.
@@ -174,10 +174,10 @@ fn game(seed: u64, steps: u64) -> [Vec<Step>; 2] {
             if !late.is_empty() {
                 let (side, payment) = late[usize::try_from(dice.below(late.len() as u64)).expect("few")];
                 played[1].push(Step::Receive(payment));
-                home.receive(&payment);
+                home.accounts_mut().receive_at(Millis(0), &payment);
                 if dice.below(2) == 0 {
                     played[side].push(Step::Settle(payment));
-                    [&mut source, &mut home][side].settle(payment.from, &payment.player, payment.seq);
+                    [&mut source, &mut home][side].accounts_mut().settle(payment.from, &payment.player, payment.seq);
                 }
             }
         }
@@ -185,8 +185,12 @@ fn game(seed: u64, steps: u64) -> [Vec<Step>; 2] {
         late.drain(..drop);
         audit(&[&source, &home]).expect("acorns neither appear nor vanish");
     }
-    assert!(source.totals().settled > Acorns(50), "a lively game: {:?}", source.totals());
-    assert!(home.totals().spent > Acorns(0), "somebody has bought something: {:?}", home.totals());
+    assert!(source.parts().ledger.totals().settled > Acorns(50), "a lively game: {:?}", source.parts().ledger.totals());
+    assert!(
+        home.parts().ledger.totals().spent > Acorns(0),
+        "somebody has bought something: {:?}",
+        home.parts().ledger.totals()
+    );
     assert!(trades > 0, "goods have changed hands in trades");
     played
 }
@@ -235,15 +239,18 @@ fn play_with_evictions(seeds: RangeInclusive<u64>) {
                         evicted += restless.evict_cold(1_000);
                     }
                     3 => {
-                        let chunks: Vec<ChunkId> = restless.resident().collect();
+                        let chunks: Vec<ChunkId> = restless.parts().chunks.resident().collect();
                         evicted += chunks.into_iter().filter(|chunk| restless.evict(*chunk)).count();
                     }
                     _ => {}
                 }
                 for player in ["sid", "scrat", "manny", "diego"].map(name) {
-                    assert_eq!(restless.holdings(&player), plain.holdings(&player));
+                    assert_eq!(restless.fields().holdings(&player), plain.fields().holdings(&player));
                     assert_eq!(restless.player(&player), plain.player(&player));
-                    assert_eq!(restless.estate(&player), plain.estate(&player));
+                    assert_eq!(
+                        restless.parts().ownership.chunks_of(&player),
+                        plain.parts().ownership.chunks_of(&player)
+                    );
                 }
                 assert_eq!(world(&restless), world(&plain));
             }
@@ -333,21 +340,22 @@ fn play_with_splits(seeds: RangeInclusive<u64>) {
             }
             let lands: Vec<&Land> = parts.iter().map(|(_, land, _)| land).collect();
             for player in ["sid", "scrat", "manny", "diego"].map(name) {
-                let sum = lands.iter().map(|land| land.holdings(&player));
+                let sum = lands.iter().map(|land| land.fields().holdings(&player));
                 let sum = sum.fold((0, Acorns::ZERO), |all, here| (all.0 + here.0, all.1.plus(here.1)));
-                assert_eq!(sum, plain.holdings(&player));
+                assert_eq!(sum, plain.fields().holdings(&player));
                 assert_eq!(lands.iter().find_map(|land| land.player(&player)), plain.player(&player));
             }
             let mut fields: Vec<FieldView> = lands.iter().flat_map(|land| everything(land).0).collect();
             fields.sort_unstable_by_key(|view| view.field.chunk());
             assert_eq!(fields, everything(&plain).0);
             for land in &lands {
-                land.totals().check().expect("each part adds up");
+                land.parts().ledger.totals().check().expect("each part adds up");
             }
-            let sum = |of: fn(Totals) -> Acorns| lands.iter().map(|land| of(land.totals())).sum::<Acorns>();
-            assert_eq!(sum(|all| all.wallets), plain.totals().wallets);
+            let sum =
+                |of: fn(Totals) -> Acorns| lands.iter().map(|land| of(land.parts().ledger.totals())).sum::<Acorns>();
+            assert_eq!(sum(|all| all.wallets), plain.parts().ledger.totals().wallets);
             assert_eq!(sum(|all| all.granted).plus(sum(|all| all.received)), {
-                plain.totals().granted.plus(plain.totals().received)
+                plain.parts().ledger.totals().granted.plus(plain.parts().ledger.totals().received)
             });
         }
     }
@@ -356,7 +364,7 @@ fn play_with_splits(seeds: RangeInclusive<u64>) {
 
 /// The whole grid, seen from above.
 fn world(land: &Land) -> Vec<(u16, Census)> {
-    land.census(Block::of(Zoom::try_from(Zoom::MOST).unwrap(), claimable(1)[0]))
+    land.fields().census(Block::of(Zoom::try_from(Zoom::MOST).unwrap(), claimable(1)[0]))
 }
 
 #[test]
@@ -377,15 +385,22 @@ fn the_census_is_a_count_of_the_fields_at_every_level() {
             }
             let blocks: BTreeSet<Block> = fields.iter().map(|field| Block::of(zoom, *field)).collect();
             let listed = blocks.into_iter().flat_map(|block| {
-                land.census(block).into_iter().map(move |(offset, census)| ((block, offset), census))
+                land.fields().census(block).into_iter().map(move |(offset, census)| ((block, offset), census))
             });
             assert_eq!(listed.collect::<BTreeMap<_, _>>(), counted, "seed {seed}, {zoom:?}");
         }
         let estates: u64 = ["sid", "scrat", "manny", "diego"]
-            .map(|player| land.estate(&name(player)).iter().map(|(_, fields)| u64::from(*fields)).sum::<u64>())
+            .map(|player| {
+                land.parts()
+                    .ownership
+                    .chunks_of(&name(player))
+                    .iter()
+                    .map(|(_, fields)| u64::from(*fields))
+                    .sum::<u64>()
+            })
             .iter()
             .sum();
-        assert_eq!(estates, land.owned_fields());
+        assert_eq!(estates, land.parts().ownership.owned());
     }
 }
 
@@ -400,7 +415,7 @@ fn versions_only_grow_and_by_one_for_each_deed() {
     }
     assert!(versions.values().any(|version| *version > 20), "fields live through much");
     let owned = everything(&land).0.iter().filter(|view| view.owner.is_some()).count();
-    assert_eq!(land.owned_fields(), owned as u64);
+    assert_eq!(land.parts().ownership.owned(), owned as u64);
 }
 
 #[test]
@@ -410,7 +425,7 @@ fn a_hundred_thousand_fields_of_many_owners_stay_under_twelve_megabytes() {
     let map = TerrainMap::new(land.seed());
     let players: Vec<PlayerName> = (0..1_000).map(|nth| name(&format!("player-{nth:04}"))).collect();
     let mut chunks = (0..).map(|nth: u32| ChunkId::new(nth % 100, nth / 100).expect("on the grid"));
-    while land.owned_fields() < 100_000 {
+    while land.parts().ownership.owned() < 100_000 {
         let chunk = chunks.next().expect("the grid is large");
         let fields =
             (0..4_096).step_by(61).filter_map(|offset| chunk.field(offset)).filter(|field| map.at(*field).claimable());

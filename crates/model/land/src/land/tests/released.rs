@@ -21,7 +21,7 @@ fn release_3_reads_later_entries_in_the_same_words() {
         land.act(Millis(now), &request);
     }
 
-    let entries = land.journal(JournalFilter { limit: 9, ..JournalFilter::default() }).unwrap();
+    let entries = land.journal().latest(JournalFilter { limit: 9, ..JournalFilter::default() }).unwrap();
     let entries: Vec<JournalEntry> =
         entries.into_iter().map(|entry| ::actions::released::entry(entry, FeatureLevel::THIRD)).collect();
     assert!(entries.iter().all(|entry| entry.since() == FeatureLevel::THIRD && entry.player() == Some(sid)));

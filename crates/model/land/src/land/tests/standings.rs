@@ -23,7 +23,7 @@ fn link(nth: u128) -> Link {
 
 /// Applies `action` at `now` under a key of its own, and restarts the shard.
 fn act(shard: &mut Paged, now: u64, action: Action) -> Result<ActionOutcome, ActionRejection> {
-    let key = format!("{now}/{}", shard.land().journal_len());
+    let key = format!("{now}/{}", shard.land().parts().journal.len());
     let acted = shard.act(now, &request(&key, action));
     shard.restart();
     acted.outcome
@@ -107,7 +107,7 @@ fn a_removal_fences_earlier_tokens_and_its_repeat_spares_later_logins() {
     assert_eq!(act(&mut shard, 3, Action::LinkAt(sid(), link(3), 0)), Err(ActionRejection::Revoked));
     act(&mut shard, 4, Action::LinkAt(sid(), link(4), standing.generation)).unwrap();
     assert_eq!(act(&mut shard, 5, remove), removed);
-    assert_eq!(shard.land().links(&sid()), [link(4)]);
+    assert_eq!(shard.land().accounts().links(&sid()), [link(4)]);
 }
 
 #[test]

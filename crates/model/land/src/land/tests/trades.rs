@@ -61,14 +61,14 @@ impl Fair {
     /// Completes errands until none is left; returns the outcome for the player.
     fn complete_all(&mut self) -> Option<Outcome> {
         let mut answer = None;
-        while let Some(errand) = { self.home.errands_after(None).next() } {
+        while let Some(errand) = { self.home.parts().activities.errands_after(None).next() } {
             // (Nobody waits for the errand that ends a lapsed offer.)
             let ended = self.complete(&errand).ended.filter(|(asker, ..)| *asker == ASKER);
             answer = answer.or(ended.map(|(_, _, outcome, _)| outcome));
         }
-        for payment in self.home.payments().collect::<Vec<_>>() {
-            self.home.receive(&payment);
-            self.home.settle(payment.from, &payment.player, payment.seq);
+        for payment in self.home.accounts().payments().collect::<Vec<_>>() {
+            self.home.accounts_mut().receive_at(Millis(0), &payment);
+            self.home.accounts_mut().settle(payment.from, &payment.player, payment.seq);
         }
         assert!(self.land.is_settled() && self.home.is_settled());
         self.audit();
@@ -105,7 +105,7 @@ impl Fair {
     }
 
     fn states(&self, player: &str, now: u64) -> Vec<TradeState> {
-        self.home.trades(&name(player), Millis(now)).iter().map(|trade| trade.state).collect()
+        self.home.activities().trades(&name(player), Millis(now)).iter().map(|trade| trade.state).collect()
     }
 }
 
@@ -138,7 +138,7 @@ fn prepared_goods_are_locked() {
     let mut fair = Fair::new();
     let [id, other] = [(); 2].map(|()| fair.offer(fair.goods(&[0], 60), fair.goods(&[], 0)));
     fair.begin("sid", &Bargain::Accept(id));
-    for errand in fair.home.errands_after(None).collect::<Vec<_>>() {
+    for errand in fair.home.parts().activities.errands_after(None).collect::<Vec<_>>() {
         let receiver = if errand.chore.chunk().is_some() { &mut fair.land } else { &mut fair.home };
         receiver.run(Millis(11), &errand);
     }
@@ -157,7 +157,14 @@ fn what_a_player_is_about_to_get_counts_among_the_fields_of_a_chunk() {
     let mut fair = Fair::new();
     let id = fair.offer(fair.goods(&[0, 1], 0), fair.goods(&[], 5));
     fair.begin("sid", &Bargain::Accept(id));
-    for prepare in fair.home.errands_after(None).filter(|errand| errand.chore.chunk().is_some()).collect::<Vec<_>>() {
+    for prepare in fair
+        .home
+        .parts()
+        .activities
+        .errands_after(None)
+        .filter(|errand| errand.chore.chunk().is_some())
+        .collect::<Vec<_>>()
+    {
         fair.land.run(Millis(11), &prepare);
     }
     let field = claimable(5)[4];
@@ -211,11 +218,11 @@ fn the_early_decision_equals_the_one_from_the_log() {
     let mut fair = Fair::new();
     let id = fair.offer(fair.goods(&[0, 1], 30), fair.goods(&[3], 5));
     let Outcome::UnderWay(waited) = fair.begin("sid", &Bargain::Accept(id)) else { panic!("it was not accepted") };
-    let prepares: Vec<Errand> = fair.home.errands_after(None).collect();
+    let prepares: Vec<Errand> = fair.home.parts().activities.errands_after(None).collect();
     let mark = |errand: ErrandId| Mark(1, errand.number);
     let mut known = BTreeMap::new();
     let decided = |fair: &Fair, known: &BTreeMap<ErrandId, Report>| {
-        fair.home.decided(prepares[0].id, |vote| known.contains_key(&vote).then(|| mark(vote)))
+        fair.home.activities().decided(prepares[0].id, |vote| known.contains_key(&vote).then(|| mark(vote)))
     };
     for prepare in &prepares {
         assert_eq!(decided(&fair, &known), None, "a report is missing");
@@ -229,7 +236,7 @@ fn the_early_decision_equals_the_one_from_the_log() {
         assert_eq!(ended, None, "not all votes are in the log");
         ended = fair.home.conclude(report, mark(*vote)).expect("it was not known").ended;
     }
-    assert_eq!(fair.home.errands_after(None).collect::<Vec<_>>(), ahead.hand_overs);
+    assert_eq!(fair.home.parts().activities.errands_after(None).collect::<Vec<_>>(), ahead.hand_overs);
     assert_eq!(ended, Some((ASKER, waited, ahead.outcome, ahead.marks)));
     for report in &reports {
         assert_eq!(fair.home.conclude(report, Mark(1, 2)).expect("it was not known"), Concluded::default());
@@ -244,14 +251,14 @@ fn an_offer_stays_open_if_it_is_accepted_again_while_the_first_attempt_aborts() 
     let id = fair.offer(fair.goods(&[0, 1], 30), fair.goods(&[2], 5));
     done(fair.land.apply(Millis(10), &name("scrat"), &Command::Abandon { field: fair.fields[1] }));
     assert!(matches!(fair.begin("sid", &Bargain::Accept(id)), Outcome::UnderWay(_)));
-    let prepares: Vec<Errand> = fair.home.errands_after(None).collect();
+    let prepares: Vec<Errand> = fair.home.parts().activities.errands_after(None).collect();
     for prepare in prepares {
         fair.complete(&prepare);
     }
     assert_eq!([fair.states("scrat", 12), fair.states("sid", 12)], [[TradeState::UnderWay], [TradeState::Open]]);
     assert!(matches!(fair.begin("sid", &Bargain::Accept(id)), Outcome::UnderWay(_)));
     // The second attempt's prepares overtake the first attempt's aborts.
-    while let Some(errand) = { fair.home.errands_after(None).last() } {
+    while let Some(errand) = { fair.home.parts().activities.errands_after(None).last() } {
         fair.complete(&errand);
     }
     assert_eq!([fair.states("scrat", 12), fair.states("sid", 12)], [[TradeState::Open], [TradeState::Open]]);
@@ -265,9 +272,10 @@ fn the_first_no_vote_answers_the_player() {
     let id = fair.offer(fair.goods(&[0, 1], 30), fair.goods(&[2], 5));
     let buy = Command::Buy { field: fair.fields[3], at_most: Acorns(80), version: None };
     fair.home.apply_for(ASKER, Millis(10), &name("scrat"), &buy);
-    let spends = fair.home.errands_after(None).next().expect("it has begun");
+    let spends = fair.home.parts().activities.errands_after(None).next().expect("it has begun");
     fair.begin("sid", &Bargain::Accept(id));
-    let prepare = fair.home.errands_after(Some(spends.id)).find(|errand| errand.chore.chunk().is_none());
+    let prepare =
+        fair.home.parts().activities.errands_after(Some(spends.id)).find(|errand| errand.chore.chunk().is_none());
     // The land does not answer, but scrat has too few acorns.
     let refused = fair.complete(&prepare.expect("scrat's acorns are asked for")).ended.expect("it is over");
     assert!(matches!(refused.2, Outcome::Rejected(Rejection::TooFewAcorns { .. })), "{refused:?}");
@@ -284,9 +292,15 @@ fn an_offer_withdrawn_before_its_prepare_does_not_reopen() {
     let mut fair = Fair::new();
     let id = fair.offer(fair.goods(&[0], 0), fair.goods(&[], 5));
     fair.begin("sid", &Bargain::Accept(id));
-    let accepted: Vec<Errand> = fair.home.errands_after(None).collect();
+    let accepted: Vec<Errand> = fair.home.parts().activities.errands_after(None).collect();
     fair.begin("scrat", &Bargain::Decline(id));
-    let end = fair.home.errands_after(None).find(|errand| !accepted.contains(errand)).expect("sid is told");
+    let end = fair
+        .home
+        .parts()
+        .activities
+        .errands_after(None)
+        .find(|errand| !accepted.contains(errand))
+        .expect("sid is told");
     fair.complete(&end);
     fair.complete_all();
     assert_eq!([fair.states("scrat", 12), fair.states("sid", 12)], [[TradeState::Withdrawn], [TradeState::Withdrawn]]);
@@ -298,12 +312,12 @@ fn a_withdrawal_that_overtakes_its_offer_is_repeated() {
     let offer =
         Bargain::Offer { with: name("sid"), gives: fair.goods(&[0], 0), wants: fair.goods(&[], 5), for_ms: 60_000 };
     fair.begin("scrat", &offer);
-    let delivery = fair.home.errands_after(None).next().expect("sid is to be told");
+    let delivery = fair.home.parts().activities.errands_after(None).next().expect("sid is to be told");
     fair.begin("scrat", &Bargain::Decline(TradeId { by: name("scrat"), number: 1 }));
-    let end = fair.home.errands_after(Some(delivery.id)).next().expect("and told that it has ended");
+    let end = fair.home.parts().activities.errands_after(Some(delivery.id)).next().expect("and told that it has ended");
     fair.complete(&end);
     fair.complete(&delivery);
-    let again = fair.home.errands_after(None).next().expect("sid is told once more");
+    let again = fair.home.parts().activities.errands_after(None).next().expect("sid is told once more");
     fair.complete(&again);
     assert_eq!(fair.states("sid", 12), [TradeState::Withdrawn]);
 }
@@ -314,11 +328,11 @@ fn withdrawing_an_undeliverable_offer_has_the_same_early_and_logged_outcome() {
     let with = name("nobody");
     let offer = Bargain::Offer { with, gives: fair.goods(&[0], 0), wants: fair.goods(&[], 5), for_ms: 60_000 };
     fair.begin("scrat", &offer);
-    let delivery = fair.home.errands_after(None).next().expect("the other player is to be told");
+    let delivery = fair.home.parts().activities.errands_after(None).next().expect("the other player is to be told");
     fair.begin("scrat", &Bargain::Decline(TradeId { by: name("scrat"), number: 1 }));
-    let end = fair.home.errands_after(Some(delivery.id)).next().expect("and told that it has ended");
+    let end = fair.home.parts().activities.errands_after(Some(delivery.id)).next().expect("and told that it has ended");
     let report = fair.run(&end);
-    let early = fair.home.heard(&report);
+    let early = fair.home.activities().heard(&report);
     assert!(matches!(&early, Some(Outcome::Trade(trade)) if trade.state == TradeState::Withdrawn), "{early:?}");
     fair.complete(&delivery);
     let concluded = fair.home.conclude(&report, Mark::default()).expect("it was not known");
@@ -331,12 +345,18 @@ fn an_offer_withdrawn_after_its_prepare_expires_on_abort() {
     let id = fair.offer(fair.goods(&[0], 5), fair.goods(&[2], 0));
     fair.land.apply(Millis(11), &name("sid"), &Command::Abandon { field: fair.fields[2] });
     fair.begin("sid", &Bargain::Accept(id));
-    let prepare = fair.home.errands_after(None).next().expect("the acorns are prepared first");
+    let prepare = fair.home.parts().activities.errands_after(None).next().expect("the acorns are prepared first");
     fair.complete(&prepare);
-    let accepted: Vec<Errand> = fair.home.errands_after(None).collect();
+    let accepted: Vec<Errand> = fair.home.parts().activities.errands_after(None).collect();
     let late = fair.begin("scrat", &Bargain::Decline(id));
     assert!(matches!(late, Outcome::Rejected(Rejection::TradeEnded { state: TradeState::UnderWay, .. })), "{late:?}");
-    let end = fair.home.errands_after(None).find(|errand| !accepted.contains(errand)).expect("sid is told");
+    let end = fair
+        .home
+        .parts()
+        .activities
+        .errands_after(None)
+        .find(|errand| !accepted.contains(errand))
+        .expect("sid is told");
     fair.complete(&end);
     fair.complete_all();
     assert_eq!([fair.states("scrat", 12), fair.states("sid", 12)], [[TradeState::Expired], [TradeState::Expired]]);
@@ -347,11 +367,18 @@ fn a_withdrawal_after_all_votes_does_not_change_the_outcome() {
     let mut fair = Fair::new();
     let id = fair.offer(fair.goods(&[0], 5), fair.goods(&[2], 0));
     fair.begin("sid", &Bargain::Accept(id));
-    let prepares: Vec<Errand> = fair.home.errands_after(None).collect();
+    let prepares: Vec<Errand> = fair.home.parts().activities.errands_after(None).collect();
     let reports: Vec<Report> = prepares.iter().map(|prepare| fair.run(prepare)).collect();
-    let early = fair.home.decided(prepares[0].id, |_| Some(Mark::default())).expect("all have agreed").outcome;
+    let early =
+        fair.home.activities().decided(prepares[0].id, |_| Some(Mark::default())).expect("all have agreed").outcome;
     fair.begin("scrat", &Bargain::Decline(id));
-    let end = fair.home.errands_after(None).find(|errand| !prepares.contains(errand)).expect("sid is told");
+    let end = fair
+        .home
+        .parts()
+        .activities
+        .errands_after(None)
+        .find(|errand| !prepares.contains(errand))
+        .expect("sid is told");
     fair.complete(&end);
     let ended = reports.iter().filter_map(|report| fair.home.conclude(report, Mark::default())?.ended);
     assert_eq!(ended.map(|(_, _, outcome, _)| outcome).collect::<Vec<_>>(), [early]);
@@ -376,7 +403,7 @@ fn each_of_many_concurrent_declines_is_answered() {
         fair.begin("sid", &Bargain::Decline(*id));
     }
     let mut answer = 0;
-    while let Some(errand) = { fair.home.errands_after(None).next() } {
+    while let Some(errand) = { fair.home.parts().activities.errands_after(None).next() } {
         let concluded = fair.complete(&errand);
         assert!(matches!(concluded.ended, Some((_, _, Outcome::Trade(_), _))), "{concluded:?}");
         answer += 1;
@@ -394,7 +421,7 @@ fn of_the_trades_that_have_ended_the_last_ones_are_remembered() {
         fair.request("sid", &Bargain::Decline(id));
     }
     assert_eq!(fair.request("scrat", &Bargain::Decline(first)), (first, TradeState::Withdrawn));
-    let known = fair.home.trades(&name("scrat"), Millis(12));
+    let known = fair.home.activities().trades(&name("scrat"), Millis(12));
     assert_eq!((known.len(), known[0].offer.id), (32, first));
 }
 
@@ -424,7 +451,9 @@ fn a_committed_trade_is_remembered_while_many_others_are_aborting() {
     // The land answers nothing.
     let at_home = |fair: &mut Fair| {
         let mut answer = None;
-        while let Some(errand) = { fair.home.errands_after(None).find(|errand| errand.chore.chunk().is_none()) } {
+        while let Some(errand) =
+            { fair.home.parts().activities.errands_after(None).find(|errand| errand.chore.chunk().is_none()) }
+        {
             answer = fair.complete(&errand).ended.map(|(.., outcome, _)| outcome).or(answer);
         }
         answer
@@ -451,17 +480,20 @@ fn a_time_out_aborts_the_trade_and_late_prepares_too() {
     let mut fair = Fair::new();
     let id = fair.offer(fair.goods(&[0, 1], 30), fair.goods(&[2], 5));
     let Outcome::UnderWay(transaction) = fair.begin("sid", &Bargain::Accept(id)) else { panic!("it was not accepted") };
-    let acorns = fair.home.errands_after(None).find(|errand| errand.chore.chunk().is_none());
+    let acorns = fair.home.parts().activities.errands_after(None).find(|errand| errand.chore.chunk().is_none());
     fair.complete(&acorns.expect("scrat's acorns are asked for"));
-    let late = fair.home.errands_after(None).next().expect("the land does not answer");
-    assert_eq!(fair.home.transaction_of(late.id), Some(transaction));
+    let late = fair.home.parts().activities.errands_after(None).next().expect("the land does not answer");
+    assert_eq!(fair.home.activities().transaction_of(late.id), Some(transaction));
     assert!(
-        fair.home.lacks_votes(transaction, |_| false)
-            && !fair.home.lacks_votes(transaction, |prepare| prepare == late.id)
+        fair.home.activities().lacks_votes(transaction, |_| false)
+            && !fair.home.activities().lacks_votes(transaction, |prepare| prepare == late.id)
     );
-    let ended = fair.home.give_up(transaction).expect("it was under way").ended.expect("sid hears so");
+    let ended = fair.home.activities_mut().give_up(transaction).expect("it was under way").ended.expect("sid hears so");
     assert_eq!((ended.1, ended.2), (transaction, Outcome::Rejected(Rejection::Unanswered { trade: id })));
-    assert!(fair.home.give_up(transaction).is_none() && !fair.home.lacks_votes(transaction, |_| false));
+    assert!(
+        fair.home.activities_mut().give_up(transaction).is_none()
+            && !fair.home.activities().lacks_votes(transaction, |_| false)
+    );
     fair.audit();
     assert_eq!(fair.now().1, [70, 100], "scrat's acorns are still in escrow");
     fair.complete_all();
@@ -477,15 +509,28 @@ fn a_field_is_undecided_from_its_prepare_until_its_commit() {
     let (field, other) = (fair.fields[0], fair.fields[1]);
     let rect = |corner| Rect::new(corner, 1, 1).unwrap();
     let undecided = |fair: &Fair, by| {
-        assert!(!fair.land.is_undecided(other, by) && !fair.land.has_undecided(rect(other), by));
-        assert!(!fair.land.is_undecided_for(&name("manny"), by));
-        let players = ["scrat", "sid"].map(|player| fair.land.is_undecided_for(&name(player), by));
-        assert_eq!(players, [fair.land.is_undecided(field, by); 2]);
-        [fair.land.is_undecided(field, by), fair.land.has_undecided(rect(field), by)]
+        assert!(
+            !fair.land.parts().histories.intents().contains_as_of(other, by)
+                && !fair.land.parts().histories.intents().any_in_rect(rect(other), by)
+        );
+        assert!(!fair.land.parts().histories.intents().any_of_player(&name("manny"), by));
+        let players =
+            ["scrat", "sid"].map(|player| fair.land.parts().histories.intents().any_of_player(&name(player), by));
+        assert_eq!(players, [fair.land.parts().histories.intents().contains_as_of(field, by); 2]);
+        [
+            fair.land.parts().histories.intents().contains_as_of(field, by),
+            fair.land.parts().histories.intents().any_in_rect(rect(field), by),
+        ]
     };
     fair.begin("sid", &Bargain::Accept(id));
     assert_eq!(undecided(&fair, 99), [false; 2]);
-    let prepare = fair.home.errands_after(None).find(|errand| errand.chore.chunk().is_some()).expect("it is asked for");
+    let prepare = fair
+        .home
+        .parts()
+        .activities
+        .errands_after(None)
+        .find(|errand| errand.chore.chunk().is_some())
+        .expect("it is asked for");
     fair.run(&prepare);
     assert_eq!([undecided(&fair, 10), undecided(&fair, 11)], [[false; 2], [true; 2]]);
     fair.complete_all();
@@ -501,12 +546,18 @@ fn after_a_partial_commit_the_rest_is_undecided_for_every_read() {
     fair.fields.push(far);
     let id = fair.offer(fair.goods(&[0], 0), fair.goods(&[4], 0));
     fair.begin("sid", &Bargain::Accept(id));
-    for prepare in fair.home.errands_after(None).collect::<Vec<_>>() {
+    for prepare in fair.home.parts().activities.errands_after(None).collect::<Vec<_>>() {
         fair.complete(&prepare);
     }
     // A read from before both prepares may see the old state.
-    assert_eq!([near, far].map(|field| fair.land.is_undecided(field, 10)), [false; 2]);
-    let commit = fair.home.errands_after(None).find(|errand| errand.chore.chunk() == Some(near.chunk())).unwrap();
+    assert_eq!([near, far].map(|field| fair.land.parts().histories.intents().contains_as_of(field, 10)), [false; 2]);
+    let commit = fair
+        .home
+        .parts()
+        .activities
+        .errands_after(None)
+        .find(|errand| errand.chore.chunk() == Some(near.chunk()))
+        .unwrap();
     fair.run(&commit);
-    assert_eq!([near, far].map(|field| fair.land.is_undecided(field, 10)), [false, true]);
+    assert_eq!([near, far].map(|field| fair.land.parts().histories.intents().contains_as_of(field, 10)), [false, true]);
 }

@@ -14,13 +14,13 @@
 //! checked.
 
 use super::transfers;
-use crate::land::Land;
+use crate::land::borrows::{ActivitiesMut, FieldsMut, FieldsRef};
 use crate::parts::activities::PendingErrand;
 use crate::parts::activities::appraisals::Pending;
 use intershard::{Asker, Chore, Report, Transfer, Versions};
 use world::{ErrandId, FieldId, Offer, Rejection, TradeId, TradeState};
 
-impl Land {
+impl ActivitiesMut<'_> {
     /// Requests the versions of an offer's fields. Returns the errand that will deliver the offer, whose report answers `asker`.
     pub(super) fn begin_appraisal(&mut self, offer: Offer, asker: Asker) -> ErrandId {
         let player = offer.id.by;
@@ -46,35 +46,39 @@ impl Land {
             Some(ErrandId { player, number })
         })
     }
+}
 
-    /// Returns the version at which a field is offered, and has the field track its losses.
-    pub(crate) fn appraise(&mut self, &Transfer { field, from, .. }: &Transfer) -> u32 {
-        let plots = self.parts.chunks.peek(field.chunk()).filter(|plots| plots.owner(field.offset()) == Some(from));
-        let Some(plot) = plots.and_then(|plots| plots.plot(field.offset())) else {
-            // Nothing would track the changes of its documents. No owned field is intact since version 0.
-            if self.has_lasting_documents() {
-                return 0;
-            }
-            // A player may offer a field before getting it. If the next change gives it to that player, nothing on it was lost.
-            return self.field(field).version.saturating_add(1);
-        };
-
-        let version = plot.version();
-        if plot.intact_since().is_none() {
-            self.parts.chunks.update(field.chunk(), |chunk| {
-                chunk.plot_mut(field.offset()).map(|plot| plot.set_intact_since(version))
-            });
-        }
-        version
-    }
-
+impl FieldsRef<'_> {
     /// Refuses a trade if one of these fields has lost something, or changed hands, since it was offered.
-    pub(crate) fn check_intact(&self, trade: TradeId, versions: &Versions) -> Result<(), Rejection> {
+    pub(crate) fn check_intact(self, trade: TradeId, versions: &Versions) -> Result<(), Rejection> {
         let is_intact = |&(field, version): &(FieldId, u32)| {
-            let plot = self.parts.chunks.peek(field.chunk()).and_then(|plots| plots.plot(field.offset()));
+            let plot = self.chunks.peek(field.chunk()).and_then(|plots| plots.plot(field.offset()));
             plot.is_some_and(|plot| plot.is_intact_since(version))
         };
         // `TradeState` cannot gain a variant, and to every client an offer that ends by itself has expired.
         versions.iter().all(is_intact).then_some(()).ok_or(Rejection::TradeEnded { trade, state: TradeState::Expired })
+    }
+}
+
+impl FieldsMut<'_> {
+    /// Returns the version at which a field is offered, and has the field track its losses.
+    pub(crate) fn appraise(&mut self, &Transfer { field, from, .. }: &Transfer) -> u32 {
+        let plots = self.chunks.peek(field.chunk()).filter(|plots| plots.owner(field.offset()) == Some(from));
+        let Some(plot) = plots.and_then(|plots| plots.plot(field.offset())) else {
+            // Nothing would track the changes of its documents. No owned field is intact since version 0.
+            if self.env.has_lasting_documents() {
+                return 0;
+            }
+            // A player may offer a field before getting it. If the next change gives it to that player, nothing on it was lost.
+            return self.view().field(field).version.saturating_add(1);
+        };
+
+        let version = plot.version();
+        if plot.intact_since().is_none() {
+            self.chunks.update(field.chunk(), |chunk| {
+                chunk.plot_mut(field.offset()).map(|plot| plot.set_intact_since(version))
+            });
+        }
+        version
     }
 }

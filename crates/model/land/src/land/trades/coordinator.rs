@@ -5,7 +5,7 @@
 //! collects the same votes and reaches the same outcome. The one exception is an abort after a time-out: see [`Land::give_up`].
 
 use super::transfers;
-use crate::land::Land;
+use crate::land::borrows::{AccountsMut, ActivitiesMut, ActivitiesRef};
 use crate::parts::activities::PendingErrand;
 use crate::parts::activities::trade_book::{Phase, Transaction, Votes};
 use intershard::{Asker, Chore, Concluded, Debt, Errand, Mark, Site};
@@ -46,7 +46,63 @@ fn has_lapsed(chore: &Chore, refusal: Rejection) -> bool {
     matches!((chore, refusal), (Chore::HoldAppraised(..), Rejection::TradeEnded { .. } | Rejection::NotOwner { .. }))
 }
 
-impl Land {
+impl AccountsMut<'_> {
+    /// Pays escrowed acorns of a player of this land to another player.
+    pub(super) fn pay(&mut self, player: PlayerName, amount: Acorns, to: PlayerName) -> Option<Debt> {
+        self.release_escrow(player, amount, amount);
+        self.ledger.bring(amount);
+        let from = Bucket::of_player(self.env.seed, &player);
+        self.ledger.pay_out((from, to), amount, Tally::NONE);
+        (amount > Acorns::ZERO).then_some((from, to))
+    }
+}
+
+impl ActivitiesRef<'_> {
+    /// The transaction that a pending errand belongs to.
+    pub fn transaction_of(self, id: ErrandId) -> Option<ErrandId> {
+        let number = self.activities.peek(&id.player)?.pending(id.number)?.transaction?;
+        Some(ErrandId { number, ..id })
+    }
+
+    /// Whether a transaction still lacks votes. `known` says which reports have arrived but are not in the log yet.
+    pub fn lacks_votes(self, id: ErrandId, known: impl Fn(ErrandId) -> bool) -> bool {
+        let found = self.activities.peek(&id.player).and_then(|activity| activity.book().transaction(id.number));
+        found.is_some_and(|Transaction { phase, outstanding, .. }| {
+            matches!(phase, Phase::Preparing(_)) && outstanding.iter().any(|&number| !known(ErrandId { number, ..id }))
+        })
+    }
+
+    /// The outcome and the commit errands of the transaction that the prepare `id` belongs to, if every participant has voted yes. `agreed`
+    /// returns the log position of a yes vote that is not in this log yet.
+    ///
+    /// The votes determine the outcome, so the leader may answer and send the commits at once: any later leader would do the same.
+    pub fn decided(self, id: ErrandId, agreed: impl Fn(ErrandId) -> Option<Mark>) -> Option<Decided> {
+        let activity = self.activities.peek(&id.player)?;
+        let number = activity.pending(id.number)?.transaction?;
+        let txn = activity.book().transaction(number)?;
+        let Phase::Preparing(votes) = &txn.phase else { return None };
+        let id_of = |number| ErrandId { player: id.player, number };
+        let vote = |&prepare: &u64| Some((prepare, (activity.pending(prepare)?.chore.site(), agreed(id_of(prepare))?)));
+        let missing: Option<Votes> = txn.outstanding.iter().map(vote).collect();
+        let votes: Votes = votes.clone().into_iter().chain(missing?).collect();
+        let commit = |(&prepare, (site, _)): (&u64, &(Site, Mark))| Errand {
+            cause: None,
+            id: id_of(resolution_of(prepare)),
+            floor: activity.floor(),
+            chore: Chore::Settle(*site, prepare, true),
+            funds: Acorns::ZERO,
+        };
+        let offer = activity.book().trade(txn.trade)?.offer.clone();
+        Some(Decided {
+            waited: id_of(number),
+            outcome: Outcome::Trade(Box::new(Trade { offer, state: TradeState::Done })),
+            marks: votes.values().map(|(_, mark)| *mark).collect(),
+            hand_overs: votes.iter().map(commit).collect(),
+        })
+    }
+}
+
+impl ActivitiesMut<'_> {
     /// Begins a transaction: escrows the accepting player's acorns, and sends a prepare to every participant.
     pub(super) fn accept(
         &mut self,
@@ -55,14 +111,13 @@ impl Land {
         id: TradeId,
         asker: Asker,
     ) -> Result<ErrandId, Rejection> {
-        let offer = self.open_offer(now, &player, id)?.offer.clone();
+        let offer = self.view().open_offer(now, &player, id)?.offer.clone();
         if offer.with != player {
             return Err(Rejection::NoSuchTrade { trade: id });
         }
-        spending::check_gift(&self.rules, player, self.balance(&player), offer.wants.acorns)?;
+        spending::check_gift(&self.env.rules, player, self.view().accounts().balance(&player), offer.wants.acorns)?;
         self.admit_errand(player, offer.wants.acorns)?;
-        let versions =
-            self.parts.activities.get(&player).and_then(|activity| activity.book().appraisals().versions(id));
+        let versions = self.activities.get(&player).and_then(|activity| activity.book().appraisals().versions(id));
         let prepares = transfers(&offer).into_iter().map(|(chunk, fields)| match versions {
             Some(versions) => {
                 let here = versions.iter().filter(|(field, _)| field.chunk() == chunk);
@@ -89,61 +144,13 @@ impl Land {
         Ok(ErrandId { player, number })
     }
 
-    /// The former name of [`Self::transaction_of`].
-    pub fn deal_of(&self, id: ErrandId) -> Option<ErrandId> {
-        self.transaction_of(id)
-    }
-
-    /// The transaction that a pending errand belongs to.
-    pub fn transaction_of(&self, id: ErrandId) -> Option<ErrandId> {
-        let number = self.parts.activities.peek(&id.player)?.pending(id.number)?.transaction?;
-        Some(ErrandId { number, ..id })
-    }
-
-    /// Whether a transaction still lacks votes. `known` says which reports have arrived but are not in the log yet.
-    pub fn lacks_votes(&self, id: ErrandId, known: impl Fn(ErrandId) -> bool) -> bool {
-        let found = self.parts.activities.peek(&id.player).and_then(|activity| activity.book().transaction(id.number));
-        found.is_some_and(|Transaction { phase, outstanding, .. }| {
-            matches!(phase, Phase::Preparing(_)) && outstanding.iter().any(|&number| !known(ErrandId { number, ..id }))
-        })
-    }
-
     /// Aborts a transaction whose votes have timed out; `None` if it is no longer being prepared.
     ///
     /// No commit may have been sent for it, which only the leader that began the transaction can know.
     pub fn give_up(&mut self, id: ErrandId) -> Option<Concluded> {
-        let txn = self.parts.activities.peek(&id.player)?.book().transaction(id.number)?;
+        let txn = self.activities.peek(&id.player)?.book().transaction(id.number)?;
         let Transaction { trade, phase: Phase::Preparing(_), .. } = *txn else { return None };
         Some(self.advance(id, None, &Outcome::Rejected(Rejection::Unanswered { trade }), Mark::default()))
-    }
-
-    /// The outcome and the commit errands of the transaction that the prepare `id` belongs to, if every participant has voted yes. `agreed`
-    /// returns the log position of a yes vote that is not in this log yet.
-    ///
-    /// The votes determine the outcome, so the leader may answer and send the commits at once: any later leader would do the same.
-    pub fn decided(&self, id: ErrandId, agreed: impl Fn(ErrandId) -> Option<Mark>) -> Option<Decided> {
-        let activity = self.parts.activities.peek(&id.player)?;
-        let number = activity.pending(id.number)?.transaction?;
-        let txn = activity.book().transaction(number)?;
-        let Phase::Preparing(votes) = &txn.phase else { return None };
-        let id_of = |number| ErrandId { player: id.player, number };
-        let vote = |&prepare: &u64| Some((prepare, (activity.pending(prepare)?.chore.site(), agreed(id_of(prepare))?)));
-        let missing: Option<Votes> = txn.outstanding.iter().map(vote).collect();
-        let votes: Votes = votes.clone().into_iter().chain(missing?).collect();
-        let commit = |(&prepare, (site, _)): (&u64, &(Site, Mark))| Errand {
-            cause: None,
-            id: id_of(resolution_of(prepare)),
-            floor: activity.floor(),
-            chore: Chore::Settle(*site, prepare, true),
-            funds: Acorns::ZERO,
-        };
-        let offer = activity.book().trade(txn.trade)?.offer.clone();
-        Some(Decided {
-            waited: id_of(number),
-            outcome: Outcome::Trade(Box::new(Trade { offer, state: TradeState::Done })),
-            marks: votes.values().map(|(_, mark)| *mark).collect(),
-            hand_overs: votes.iter().map(commit).collect(),
-        })
     }
 
     /// Advances transaction `id` with the report of one `errand`, produced at `mark`, or aborts it without one.
@@ -174,7 +181,7 @@ impl Land {
             (Phase::Preparing(votes), Some(why)) => {
                 to_resolve = std::mem::take(votes);
                 txn.phase = Phase::Aborting;
-                self.release_escrow(player, std::mem::take(&mut txn.funds), Acorns::ZERO);
+                self.accounts_mut().release_escrow(player, std::mem::take(&mut txn.funds), Acorns::ZERO);
                 lapsed = errand.is_some_and(|(_, chore)| has_lapsed(chore, *why));
                 self.set_trade_state(player, txn.trade, if lapsed { TradeState::Expired } else { state_after(*why) });
                 if lapsed {
@@ -189,9 +196,9 @@ impl Land {
                     txn.phase = Phase::Committing;
                     self.set_trade_state(player, txn.trade, TradeState::Done);
                     self.emit_trade(EventKind::Traded, player, txn.trade);
-                    concluded.owes = self.pay(player, std::mem::take(&mut txn.funds), txn.trade.by);
+                    concluded.owes = self.accounts_mut().pay(player, std::mem::take(&mut txn.funds), txn.trade.by);
                     let marks = to_resolve.values().map(|(_, mark)| *mark).collect();
-                    let trade = self.find_trade(&player, txn.trade).cloned();
+                    let trade = self.view().find_trade(&player, txn.trade).cloned();
                     let outcome = trade.map_or(Outcome::Agreed, |trade| Outcome::Trade(Box::new(trade)));
                     concluded.ended = txn.asker.take().map(|asker| (asker, id, outcome, marks));
                 }
@@ -218,14 +225,5 @@ impl Land {
             }
         });
         concluded
-    }
-
-    /// Pays escrowed acorns of a player of this land to another player.
-    pub(super) fn pay(&mut self, player: PlayerName, amount: Acorns, to: PlayerName) -> Option<Debt> {
-        self.release_escrow(player, amount, amount);
-        self.parts.ledger.bring(amount);
-        let from = Bucket::of_player(self.seed, &player);
-        self.parts.ledger.pay_out((from, to), amount, Tally::NONE);
-        (amount > Acorns::ZERO).then_some((from, to))
     }
 }

@@ -1,6 +1,6 @@
 //! The life cycle of an offer until it is accepted: made, delivered to the other player, declined, withdrawn or expired.
 
-use crate::land::Land;
+use crate::land::borrows::{ActivitiesMut, ActivitiesRef};
 use crate::parts::activities::PendingErrand;
 use crate::parts::activities::trade_book::MAX_OFFERS;
 use intershard::Chore::{
@@ -17,18 +17,68 @@ const MIN_LIFETIME: Millis = Millis(1_000);
 /// The numbers of offers continue at this multiple of the [floor of versions](Land::skip_versions), which rises by one in a second.
 const OFFERS_PER_VERSION: u64 = 1_000;
 
-impl Land {
+impl<'a> ActivitiesRef<'a> {
     /// A player's active trades, and the most recently ended ones.
-    pub fn trades(&self, player: &PlayerName, now: Millis) -> Vec<Trade> {
-        let trades = self.parts.activities.get(player).into_iter().flat_map(|activity| activity.book().trades());
+    pub fn trades(self, player: &PlayerName, now: Millis) -> Vec<Trade> {
+        let trades = self.activities.get(player).into_iter().flat_map(|activity| activity.book().trades());
         trades.map(|trade| Trade { state: trade.state_at(now), ..trade.clone() }).collect()
     }
 
     /// Whether any trade of this player is accepted and not yet committed or aborted.
-    pub fn is_trading(&self, player: &PlayerName) -> bool {
-        self.parts.activities.peek(player).is_some_and(|activity| activity.book().is_trading())
+    pub fn is_trading(self, player: &PlayerName) -> bool {
+        self.activities.peek(player).is_some_and(|activity| activity.book().is_trading())
     }
 
+    /// Whether a player has an errand without a report, or a trade that has not ended.
+    pub(crate) fn is_busy(self, now: Millis, player: &PlayerName) -> bool {
+        let is_active = |trade: &Trade| matches!(trade.state_at(now), TradeState::Open | TradeState::UnderWay);
+        let activity = self.activities.get(player);
+        activity.is_some_and(|activity| {
+            activity.floor() <= activity.last_number() || activity.book().trades().any(is_active)
+        })
+    }
+
+    pub(crate) fn find_trade(self, player: &PlayerName, id: TradeId) -> Option<&'a Trade> {
+        self.activities.get(player)?.book().trade(id)
+    }
+
+    /// The trade, if `player` knows it and its offer is open at `now`.
+    pub(super) fn open_offer(self, now: Millis, player: &PlayerName, id: TradeId) -> Result<&'a Trade, Rejection> {
+        let trade = self.find_trade(player, id).ok_or(Rejection::NoSuchTrade { trade: id })?;
+        match trade.state_at(now) {
+            TradeState::Open => Ok(trade),
+            state => Err(Rejection::TradeEnded { trade: id, state }),
+        }
+    }
+
+    /// The outcome of making or ending an offer. It ignores later changes, so that every answer to one request is the same.
+    pub(crate) fn notification_outcome(self, player: &PlayerName, chore: &Chore) -> Option<Outcome> {
+        let (offer, state) = match chore {
+            Tell(offer) | TellAppraised(offer, _) => (&**offer, TradeState::Open),
+            End(id, _, state) => {
+                let Some(trade) = self.find_trade(player, *id) else {
+                    return Some(Outcome::Rejected(Rejection::NoSuchTrade { trade: *id }));
+                };
+                (&trade.offer, *state)
+            }
+            Do(..)
+            | Camp(..)
+            | Appraise(..)
+            | HoldAcorns(_)
+            | HoldFields(..)
+            | HoldAppraised(..)
+            | Settle(..)
+            | Refuse(..)
+            | Chore::Change(..)
+            | Chore::ChangeOther(..) => {
+                return None;
+            }
+        };
+        Some(Outcome::Trade(Box::new(Trade { offer: offer.clone(), state })))
+    }
+}
+
+impl ActivitiesMut<'_> {
     /// Withdraws or declines the chosen open offers of a player, as far as the limit on errands allows. Returns the first notification.
     pub(crate) fn decline_all(
         &mut self,
@@ -36,20 +86,18 @@ impl Land {
         player: PlayerName,
         is_chosen: impl Fn(&Offer) -> bool,
     ) -> Option<ErrandId> {
-        let open = self.trades(&player, now).into_iter();
+        let open = self.view().trades(&player, now).into_iter();
         let open = open.filter(|trade| trade.state == TradeState::Open && is_chosen(&trade.offer));
         let begun: Vec<ErrandId> =
             open.filter_map(|trade| self.decline(now, player, trade.offer.id, Asker::default()).ok()).collect();
         begun.first().copied()
     }
 
-    /// Whether a player has an errand without a report, or a trade that has not ended.
-    pub(crate) fn is_busy(&self, now: Millis, player: &PlayerName) -> bool {
-        let is_active = |trade: &Trade| matches!(trade.state_at(now), TradeState::Open | TradeState::UnderWay);
-        let activity = self.parts.activities.get(player);
-        activity.is_some_and(|activity| {
-            activity.floor() <= activity.last_number() || activity.book().trades().any(is_active)
-        })
+    /// Forgets a deleted player's trades, all of which have ended.
+    pub(crate) fn erase_trades(&mut self, player: PlayerName) {
+        if self.activities.get(&player).is_some() {
+            self.update_activity(player, |activity| activity.book_mut().clear());
+        }
     }
 
     /// Begins a player's request about a trade. [`Land::conclude`] later returns its outcome together with `asker`.
@@ -82,34 +130,21 @@ impl Land {
         asker: Asker,
     ) -> Result<ErrandId, Rejection> {
         self.admit_errand(player, Acorns::ZERO)?;
-        let floor = if self.level >= FeatureLevel::SEVENTH { self.version_floor() } else { 0 };
+        let floor = if self.env.level >= FeatureLevel::SEVENTH { self.chunks.version_floor() } else { 0 };
         let offer = self.update_activity(player, |activity| {
             activity.book_mut().skip_offers(u64::from(floor) * OFFERS_PER_VERSION);
             activity.book_mut().make_offer(now, player, offer)
         })?;
-        if self.level >= FeatureLevel::THIRD && offer.gives.fields.len() + offer.wants.fields.len() > 0 {
+        if self.env.level >= FeatureLevel::THIRD && offer.gives.fields.len() + offer.wants.fields.len() > 0 {
             return Ok(self.begin_appraisal(offer, asker));
         }
         Ok(self.send(player, PendingErrand::unfunded(Tell(Box::new(offer)), asker, None)))
     }
 
-    pub(crate) fn find_trade(&self, player: &PlayerName, id: TradeId) -> Option<&Trade> {
-        self.parts.activities.get(player)?.book().trade(id)
-    }
-
-    /// The trade, if `player` knows it and its offer is open at `now`.
-    pub(super) fn open_offer(&self, now: Millis, player: &PlayerName, id: TradeId) -> Result<&Trade, Rejection> {
-        let trade = self.find_trade(player, id).ok_or(Rejection::NoSuchTrade { trade: id })?;
-        match trade.state_at(now) {
-            TradeState::Open => Ok(trade),
-            state => Err(Rejection::TradeEnded { trade: id, state }),
-        }
-    }
-
     /// Records that `player` has just ended a trade. The latest ended trade is never pruned.
     pub(super) fn emit_trade(&mut self, kind: EventKind, player: PlayerName, id: TradeId) {
-        self.emit(|land| {
-            let trade = land.find_trade(&player, id).cloned();
+        self.notices.emit(|| {
+            let trade = self.activities.get(&player).and_then(|activity| activity.book().trade(id)).cloned();
             trade.map_or_else(|| WorldEvent::of(kind, player), |trade| WorldEvent::of_trade(kind, player, trade))
         });
     }
@@ -125,7 +160,7 @@ impl Land {
     fn decline(&mut self, now: Millis, player: PlayerName, id: TradeId, asker: Asker) -> Result<ErrandId, Rejection> {
         let is_accepted = |trade: &&Trade| trade.state == TradeState::UnderWay;
         if id.by == player
-            && let Some(with) = self.find_trade(&player, id).filter(is_accepted).map(|trade| trade.offer.with)
+            && let Some(with) = self.view().find_trade(&player, id).filter(is_accepted).map(|trade| trade.offer.with)
             // It is too late to withdraw. But if the transaction aborts, the offer reopens for neither player.
             && self.expire_on_abort(player, id)
             && self.admit_errand(player, Acorns::ZERO).is_ok()
@@ -133,7 +168,7 @@ impl Land {
             let chore = End(id, with, TradeState::Expired);
             self.send(player, PendingErrand::unfunded(chore, Asker::default(), None));
         }
-        let (with, by) = (self.open_offer(now, &player, id)?.offer.with, id.by);
+        let (with, by) = (self.view().open_offer(now, &player, id)?.offer.with, id.by);
         let (other, state) = if by == player { (with, TradeState::Withdrawn) } else { (by, TradeState::Declined) };
         self.admit_errand(player, Acorns::ZERO)?;
         self.set_trade_state(player, id, state);
@@ -145,46 +180,20 @@ impl Land {
     pub(crate) fn conclude_notification(&mut self, player: PlayerName, chore: &Chore, outcome: &Outcome) -> Outcome {
         if let (Some(offer), Outcome::Rejected(_)) = (chore.offer(), outcome) {
             // Keep an offer that was withdrawn meanwhile: the answer to the withdrawal contains it.
-            if self.find_trade(&player, offer.id).is_some_and(|trade| trade.state != TradeState::Withdrawn) {
+            if self.view().find_trade(&player, offer.id).is_some_and(|trade| trade.state != TradeState::Withdrawn) {
                 self.update_activity(player, |activity| activity.book_mut().remove(offer.id));
             }
             return outcome.clone();
         }
-        self.notification_outcome(&player, chore).unwrap_or_else(|| outcome.clone())
+        self.view().notification_outcome(&player, chore).unwrap_or_else(|| outcome.clone())
     }
 
     /// After an offer's delivery, repeats its withdrawal, which may have overtaken the offer.
     pub(crate) fn repeat_withdrawal(&mut self, player: PlayerName, chore: &Chore) -> Option<ErrandId> {
         let offer = chore.offer()?;
-        self.find_trade(&player, offer.id).filter(|trade| trade.state == TradeState::Withdrawn)?;
+        self.view().find_trade(&player, offer.id).filter(|trade| trade.state == TradeState::Withdrawn)?;
         let chore = End(offer.id, offer.with, TradeState::Withdrawn);
         Some(self.send(player, PendingErrand::unfunded(chore, Asker::default(), None)))
-    }
-
-    /// The outcome of making or ending an offer. It ignores later changes, so that every answer to one request is the same.
-    pub(crate) fn notification_outcome(&self, player: &PlayerName, chore: &Chore) -> Option<Outcome> {
-        let (offer, state) = match chore {
-            Tell(offer) | TellAppraised(offer, _) => (&**offer, TradeState::Open),
-            End(id, _, state) => {
-                let Some(trade) = self.find_trade(player, *id) else {
-                    return Some(Outcome::Rejected(Rejection::NoSuchTrade { trade: *id }));
-                };
-                (&trade.offer, *state)
-            }
-            Do(..)
-            | Camp(..)
-            | Appraise(..)
-            | HoldAcorns(_)
-            | HoldFields(..)
-            | HoldAppraised(..)
-            | Settle(..)
-            | Refuse(..)
-            | Chore::Change(..)
-            | Chore::ChangeOther(..) => {
-                return None;
-            }
-        };
-        Some(Outcome::Trade(Box::new(Trade { offer: offer.clone(), state })))
     }
 
     /// Adds an offer to its recipient's book. Returns the notification of the offer that it has displaced.
@@ -195,8 +204,8 @@ impl Land {
         versions: Option<&Versions>,
     ) -> Result<Option<ErrandId>, Rejection> {
         let player = offer.with;
-        self.player(&player).ok_or(Rejection::NoSuchPlayer { player })?;
-        if self.progress(&player).blocked().contains(&offer.id.by) {
+        self.view().accounts().player(&player).ok_or(Rejection::NoSuchPlayer { player })?;
+        if self.view().accounts().progress(&player).blocked().contains(&offer.id.by) {
             return Err(Rejection::Blocked { player });
         }
         let displaced = self.make_room(now, offer);
@@ -210,7 +219,7 @@ impl Land {
         });
         if has_room {
             let trade = || Trade { offer: offer.clone(), state: TradeState::Open };
-            self.emit(|_| WorldEvent::of_trade(EventKind::TradeOffered, offer.id.by, trade()));
+            self.notices.emit(|| WorldEvent::of_trade(EventKind::TradeOffered, offer.id.by, trade()));
         }
         has_room.then_some(displaced).ok_or(Rejection::TooManyTrades { player, limit: MAX_OFFERS })
     }
@@ -218,7 +227,7 @@ impl Land {
     /// From feature level 3 on, expires the offer that `offer` displaces from a full book, and notifies its sender.
     fn make_room(&mut self, now: Millis, offer: &Offer) -> Option<ErrandId> {
         let player = offer.with;
-        let activity = self.parts.activities.get(&player).filter(|_| self.level >= FeatureLevel::THIRD)?;
+        let activity = self.activities.get(&player).filter(|_| self.env.level >= FeatureLevel::THIRD)?;
         let id = activity.book().displaced_by(now, offer)?;
         self.admit_errand(player, Acorns::ZERO).ok()?;
         self.set_trade_state(player, id, TradeState::Expired);
@@ -228,7 +237,7 @@ impl Land {
 
     /// Applies the other player's notice that an offer has ended.
     pub(crate) fn receive_end(&mut self, now: Millis, player: PlayerName, id: TradeId, state: TradeState) {
-        match self.find_trade(&player, id).map(|trade| trade.state_at(now)) {
+        match self.view().find_trade(&player, id).map(|trade| trade.state_at(now)) {
             Some(TradeState::Open) => self.set_trade_state(player, id, state),
             // The offer is being accepted: it must not reopen if that aborts.
             Some(TradeState::UnderWay) => _ = self.expire_on_abort(player, id),

@@ -84,6 +84,12 @@ impl Chunks {
         result
     }
 
+    /// Whether the chunk must be loaded before it is used. Otherwise it counts as used.
+    pub fn lacks(&self, chunk: ChunkId) -> bool {
+        self.keep(chunk);
+        self.is_stored(chunk)
+    }
+
     pub fn version_floor(&self) -> u32 {
         self.version_floor
     }

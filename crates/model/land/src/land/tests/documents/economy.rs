@@ -26,7 +26,7 @@ fn purchase(buyer: PlayerName, seller: PlayerName, price: u64) -> Change {
 fn begin_call(land: &mut Land, player: PlayerName, mut change: Change) -> Result<Errand, &'static str> {
     change.call = Some("buy".into());
     match land.apply(Millis(20), &player, &Command::Call(Box::new(CallAnswer::Done(None, change)))) {
-        Outcome::UnderWay(id) => Ok(land.errand(id).unwrap()),
+        Outcome::UnderWay(id) => Ok(land.activities().errand(id).unwrap()),
         Outcome::Rejected(why) => Err(why.reason()),
         other => panic!("{other:?}"),
     }
@@ -44,8 +44,8 @@ fn pack(land: &Land, player: PlayerName) -> Option<String> {
 #[test]
 fn a_payment_moves_with_the_item_once_or_not_at_all() {
     let (mut land, sid, scrat) = market();
-    let start = land.balance(&sid).0;
-    let wallets = |land: &Land| [sid, scrat].map(|player| land.balance(&player).0);
+    let start = land.accounts().balance(&sid).0;
+    let wallets = |land: &Land| [sid, scrat].map(|player| land.accounts().balance(&player).0);
 
     let errand = begin_call(&mut land, sid, modified(purchase(sid, scrat, 5), |it| it.charge = Acorns(2))).unwrap();
     assert_eq!(wallets(&land), [start - 7, start]);
@@ -65,10 +65,11 @@ fn a_payment_respects_starting_acorns_and_the_limit_of_the_payees_wallet() {
         rules.version += 1;
         rules.mechanics.binds_starting_acorns = true;
     }));
-    land.grant(sid, Acorns(5));
+    land.accounts_mut().grant(sid, Acorns(5));
     assert_eq!(call(&mut land, sid, purchase(sid, scrat, 6)), Err("starting_acorns"));
 
-    land.grant(scrat, Acorns::MAX_TRADED.minus(land.balance(&scrat)).minus(Acorns(4)));
+    let room = Acorns::MAX_TRADED.minus(land.accounts().balance(&scrat));
+    land.accounts_mut().grant(scrat, room.minus(Acorns(4)));
     assert_eq!(call(&mut land, sid, purchase(sid, scrat, 5)), Err("wallet_full"));
     assert_eq!(call(&mut land, sid, purchase(sid, scrat, 4)), Ok(()));
 }
@@ -76,12 +77,12 @@ fn a_payment_respects_starting_acorns_and_the_limit_of_the_payees_wallet() {
 #[test]
 fn the_buyer_is_refunded_if_the_seller_is_deleted_between_the_parts() {
     let (mut land, sid, scrat) = market();
-    let start = land.balance(&sid);
+    let start = land.accounts().balance(&sid);
     let errand = begin_call(&mut land, sid, purchase(sid, scrat, 5)).unwrap();
     act(&mut land, "close", Action::Close(scrat)).outcome.unwrap();
 
     assert_eq!(finish(&mut land, &errand), Outcome::Rejected(Rejection::NoSuchPlayer { player: scrat }));
-    assert_eq!((land.balance(&sid), pack(&land, sid)), (start, None));
+    assert_eq!((land.accounts().balance(&sid), pack(&land, sid)), (start, None));
 }
 
 #[test]
@@ -102,9 +103,9 @@ fn an_addition_needs_an_integer_and_room_and_a_free_field_has_no_owner() {
 #[test]
 fn the_events_of_both_parts_name_the_call_and_its_player_and_carry_the_gains() {
     let (mut land, sid, scrat) = market();
-    land.record_events();
+    land.notices().record_events();
     call(&mut land, sid, purchase(sid, scrat, 5)).unwrap();
-    let events = land.take_events();
+    let events = land.notices().take_events();
 
     let gain = |event: &WorldEvent| event.gains.iter().map(|(_, gain)| gain).sum::<i64>();
     let seen: Vec<_> = events.iter().map(|it| (it.kind, it.player, it.other, gain(it))).collect();

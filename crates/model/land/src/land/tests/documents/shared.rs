@@ -65,12 +65,16 @@ fn readers_last_until_a_write_replaces_them_or_the_document_is_removed() {
     ] {
         service_write(&mut land, key("elks"), edit);
         let readers = [Reader::Public, Reader::Player(sid), Reader::Player(name("scrat"))];
-        let found = readers.map(|reader| land.read_documents(Selection::One(key("elks").into(), chest), reader));
+        let found =
+            readers.map(|reader| land.documents().read_documents(Selection::One(key("elks").into(), chest), reader));
         assert_eq!(found.each_ref().map(Result::is_ok), may_read);
         assert!(found.iter().flatten().all(|documents| documents[0].readers().is_empty()));
     }
     assert_eq!(read(&land, key("elks"), "board", Reader::Public), Ok(None));
-    assert!(!format!("{:?}", land.journal(JournalFilter { limit: 9, ..JournalFilter::default() })).contains("scrat"));
+    assert!(
+        !format!("{:?}", land.journal().latest(JournalFilter { limit: 9, ..JournalFilter::default() }))
+            .contains("scrat")
+    );
 }
 
 #[test]
@@ -88,7 +92,8 @@ fn after_a_restart_a_list_loads_only_the_documents_that_exist() {
     let mut listed: Vec<u32> = Vec::new();
     let mut next = Some(KeyHash::default());
     while let Some(hash) = next {
-        match land.list_documents(SharedId { collection: collection("chest"), hash }, 200, Bucket(u16::MAX)) {
+        match land.documents().list_documents(SharedId { collection: collection("chest"), hash }, 200, Bucket(u16::MAX))
+        {
             Ok(page) => {
                 listed.extend(page.documents.iter().map(|it| it.key().unwrap().as_str().parse::<u32>().unwrap()));
                 next = page.next;
@@ -162,7 +167,7 @@ fn boosts_add_up_to_the_maximum_survive_a_restart_and_end_with_the_crop() {
     let plain = ripe(&land);
     assert_eq!([(); 2].map(|()| boost(&mut land, field, dose)), [Ok(()); 2]);
     assert_eq!(plain.0 - ripe(&land).0, u64::from(land.rules().crops[0].ripens_after_ms) / 2);
-    assert_eq!(land.take_changed_fields(), [field].into());
+    assert_eq!(land.notices().take_touched().fields, [field].into());
 
     let mut store = Pages::default();
     let mut land = reopened(&mut land, &mut store);
@@ -180,10 +185,10 @@ fn an_offer_lapses_only_if_a_document_that_goes_with_the_field_changes() {
         service_write(&mut land, field, write("soil", "1"));
         let mut for_sale = land.clone();
 
-        let offered = land.appraise(&Transfer { field, from: sid, to: name("scrat") });
+        let offered = land.fields_mut().appraise(&Transfer { field, from: sid, to: name("scrat") });
         assert_eq!(offered, 1, "a field that is not on offer keeps its version");
         service_write(&mut land, field, edit.clone());
-        assert_eq!(land.check_intact("sid-1".parse().unwrap(), &vec![(field, offered)]).is_err(), lapses);
+        assert_eq!(land.fields().check_intact("sid-1".parse().unwrap(), &vec![(field, offered)]).is_err(), lapses);
 
         for_sale.apply(Millis(0), &sid, &Command::Offer { field, price: Some(Acorns(1)) });
         let seen = for_sale.field(field).version;
@@ -196,10 +201,10 @@ fn an_offer_lapses_only_if_a_document_that_goes_with_the_field_changes() {
 fn a_field_that_is_offered_before_it_is_owned_cannot_be_emptied_and_then_traded() {
     let (mut land, sid, field) = town();
     service_write(&mut land, field, write("soil", "1"));
-    let offered = land.appraise(&Transfer { field, from: name("scrat"), to: name("manny") });
-    land.play(field.chunk(), |play| play.give(field, &sid, &name("scrat")));
+    let offered = land.fields_mut().appraise(&Transfer { field, from: name("scrat"), to: name("manny") });
+    land.fields_mut().play(field.chunk(), |play| play.give(field, &sid, &name("scrat")));
     service_write(&mut land, field, write("soil", "0"));
-    assert!(land.check_intact("scrat-1".parse().unwrap(), &vec![(field, offered)]).is_err());
+    assert!(land.fields().check_intact("scrat-1".parse().unwrap(), &vec![(field, offered)]).is_err());
 }
 
 #[test]

@@ -45,7 +45,7 @@ fn many_names_cannot_take_a_whole_chunk() {
             _ = valley.claim(&player, valley.at(x, 1));
         }
     }
-    assert_eq!(valley.land.owned_fields(), 3 * 4, "camps in a chunk, times fields of a player");
+    assert_eq!(valley.land.parts().ownership.owned(), 3 * 4, "camps in a chunk, times fields of a player");
 }
 
 #[test]

@@ -10,7 +10,13 @@ fn offer(valley: &mut Valley, from: &str, to: &str) -> Result<world::Trade, Reje
 }
 
 fn open(valley: &Valley, player: &str) -> usize {
-    valley.home.trades(&name(player), valley.now).iter().filter(|trade| trade.state == TradeState::Open).count()
+    valley
+        .home
+        .activities()
+        .trades(&name(player), valley.now)
+        .iter()
+        .filter(|trade| trade.state == TradeState::Open)
+        .count()
 }
 
 #[test]

@@ -9,11 +9,11 @@ fn lapsing(tables: &str) -> RuleBook {
 
 /// Applies what a leader would propose, and returns the number of fields that still have an owner.
 fn lapse(land: &mut Land) -> u64 {
-    for (player, chunk) in land.lapsed().collect::<Vec<_>>() {
+    for (player, chunk) in land.fields().lapsed().collect::<Vec<_>>() {
         assert!(act(land, "lapse", Action::Lapse(player, chunk)).outcome.is_ok());
     }
-    assert_eq!(land.lapsed().count(), 0);
-    land.owned_fields()
+    assert_eq!(land.fields().lapsed().count(), 0);
+    land.parts().ownership.owned()
 }
 
 #[test]
@@ -78,7 +78,7 @@ fn existing_land_gets_the_full_time_when_the_rule_is_turned_on() {
     valley.land.tick(48);
     assert_eq!(lapse(&mut valley.land), 1);
     valley.land.tick(1);
-    assert_eq!(valley.land.lapsed().count(), 1);
+    assert_eq!(valley.land.fields().lapsed().count(), 1);
     valley.land.adopt(ruleset(&[], ""));
     assert_eq!(lapse(&mut valley.land), 1);
 }

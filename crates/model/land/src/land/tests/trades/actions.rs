@@ -9,7 +9,7 @@ fn prepared() -> Fair {
     let mut fair = Fair::new();
     let id = fair.offer(fair.goods(&[0], 60), fair.goods(&[], 0));
     fair.begin("sid", &Bargain::Accept(id));
-    for errand in fair.home.errands_after(None).collect::<Vec<_>>() {
+    for errand in fair.home.parts().activities.errands_after(None).collect::<Vec<_>>() {
         fair.run(&errand);
     }
     fair
@@ -64,7 +64,7 @@ fn a_withdrawal_of_prices_waits_for_a_prepared_trade_and_spares_other_owners() {
     }
     let id = fair.offer(fair.goods(&[0], 0), fair.goods(&[], 0));
     fair.begin("sid", &Bargain::Accept(id));
-    for errand in fair.home.errands_after(None).collect::<Vec<_>>() {
+    for errand in fair.home.parts().activities.errands_after(None).collect::<Vec<_>>() {
         fair.run(&errand);
     }
 

@@ -162,7 +162,13 @@ fn an_appraisal_of_several_chunks_survives_restarts_and_repeated_errands() {
     fair.fields.push(far);
     let (gives, wants) = (fair.goods(&[0], 0), fair.goods(&[4], 0));
     fair.begin("scrat", &Bargain::Offer { with: name("sid"), gives, wants, for_ms: 60_000 });
-    let first = fair.home.errands_after(None).find(|errand| errand.chore.chunk() == Some(near.chunk())).unwrap();
+    let first = fair
+        .home
+        .parts()
+        .activities
+        .errands_after(None)
+        .find(|errand| errand.chore.chunk() == Some(near.chunk()))
+        .unwrap();
     let report = fair.run(&first);
     fair.farm(RIPE, "scrat", &Command::Harvest { field: near });
     fair.restart();
@@ -181,7 +187,7 @@ fn an_offer_withdrawn_during_its_appraisal_stays_withdrawn() {
     let (gives, wants) = (fair.goods(&[0], 0), fair.goods(&[], 5));
     fair.begin("scrat", &Bargain::Offer { with: name("sid"), gives, wants, for_ms: 60_000 });
     fair.begin("scrat", &Bargain::Decline(TradeId { by: name("scrat"), number: 1 }));
-    while let Some(errand) = { fair.home.errands_after(None).last() } {
+    while let Some(errand) = { fair.home.parts().activities.errands_after(None).last() } {
         fair.complete(&errand);
     }
     assert_eq!([fair.states("scrat", 12), fair.states("sid", 12)], [[TradeState::Withdrawn]; 2]);
