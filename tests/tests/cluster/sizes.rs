@@ -19,7 +19,7 @@
 //! | the directory | 4 MiB, the policy, and 1 kB for each node | operators | the shards and the nodes |
 //!
 //! Other pages have a fixed size. A segment of the journal, of keys or of outcomes has about 20 kB, and so has a group
-//! of estates. The land's totals, a payment channel, a binding, an access record, a tenure and a client scope have
+//! of estates. The land's totals, a payable, a binding, an access record, a tenure and a client scope have
 //! about 300 bytes each.
 //!
 //! # Log items

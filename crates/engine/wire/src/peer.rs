@@ -147,13 +147,13 @@ pub enum PeerMessage {
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         causes: Causes,
     },
-    /// The payment, and every earlier one of its channel, is in the wallet: chosen and applied.
+    /// The payment, and every earlier one from its bucket to its player, is in the wallet: chosen and applied.
     Paid {
         /// The payer's shard.
         to: ShardId,
-        /// The payment's channel: the bucket where the acorns grew.
+        /// The bucket where the acorns grew.
         bucket: Bucket,
-        /// The payment's channel: the player who receives the acorns.
+        /// The player who receives the acorns.
         player: PlayerName,
         /// The number of the payment.
         seq: u64,

@@ -59,9 +59,9 @@ impl Land {
         fn trades(&self, player: &PlayerName, now: Millis) -> Vec<Trade> = activities().trades;
         fn is_trading(&self, player: &PlayerName) -> bool = activities().is_trading;
         fn is_being_traded(&self, field: FieldId) -> bool = fields().is_being_traded;
-        fn is_undecided(&self, field: FieldId, by: u64) -> bool = parts().histories.intents().contains_as_of;
-        fn has_undecided(&self, rect: Rect, by: u64) -> bool = parts().histories.intents().any_in_rect;
-        fn is_undecided_for(&self, player: &PlayerName, by: u64) -> bool = parts().histories.intents().any_of_player;
+        fn is_undecided(&self, field: FieldId, by: u64) -> bool = parts().inbox.intents().contains_as_of;
+        fn has_undecided(&self, rect: Rect, by: u64) -> bool = parts().inbox.intents().any_in_rect;
+        fn is_undecided_for(&self, player: &PlayerName, by: u64) -> bool = parts().inbox.intents().any_of_player;
         fn seed(&self) -> WorldSeed;
         fn field(&self, field: FieldId) -> FieldView;
         fn fields(&self, fields: &[FieldId]) -> impl Iterator<Item = FieldView> = fields().batch;

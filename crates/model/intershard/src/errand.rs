@@ -272,7 +272,7 @@ impl Report {
     }
 }
 
-/// A channel on which a payment may now be due: the paying bucket, and the payee.
+/// The bucket that pays, and the player who is paid. A debt has at most one payment in flight.
 pub type Debt = (Bucket, PlayerName);
 
 /// The effects of running an errand at its receiver.

@@ -10,10 +10,10 @@ use crate::parts::chunks::encoding::{Owners, PlotPage};
 use crate::parts::documents::DocumentSet;
 use crate::parts::estate_index::{Group, IndexEntry};
 use crate::parts::estate_reports::ChunkReports;
-use crate::parts::histories::ErrandHistory;
-use crate::parts::histories::intents::Intent;
+use crate::parts::inbox::ReceivedErrands;
+use crate::parts::inbox::intents::Intent;
 use crate::parts::journal::{StoredEntry, Summary};
-use crate::parts::ledger::outbox::Channel;
+use crate::parts::ledger::outbox::Payable;
 use crate::parts::ledger::wallets::Wallet;
 use crate::parts::profiles::Profile;
 use crate::parts::shared_documents::SharedRow;
@@ -33,10 +33,10 @@ pub struct PageFormats {
     chunk_owners: Owners,
     chunk_cheers: CheerSet,
     player: Wallet,
-    channel: Channel,
+    channel: Payable,
     estate: Vec<(ChunkId, u16)>,
     affairs: PlayerActivity,
-    ran: ErrandHistory,
+    ran: ReceivedErrands,
     profile: Profile,
     binding: StoredBinding,
     journal: StoredEntry,

@@ -10,7 +10,7 @@ use crate::output::{Failure, stdout, text};
 use crate::runtime::block_on;
 use crate::session::{Session, with_session};
 use api_json::times::parse_moment;
-use archive::recovery::{Archived, Concern, Recovery, Report, ShardLoss, Step};
+use archive::recovery::{Archived, Concern, LossReport, Recovery, ShardLoss, Step};
 use archive::{Catalog, Point};
 use archive_io::{ClusterNodes, Target};
 use land::Discrepancy;
@@ -107,7 +107,7 @@ async fn load_archive(target: &Target, args: &RecoverArgs) -> Result<(Archived, 
 }
 
 /// Says, before anything is changed, what the plan has not looked at.
-async fn warn_of_blind_spots(session: &Session<'_>, args: &RecoverArgs, report: &Report) {
+async fn warn_of_blind_spots(session: &Session<'_>, args: &RecoverArgs, report: &LossReport) {
     if report.recovered.is_empty() {
         return;
     }
@@ -198,7 +198,7 @@ fn describe(concern: Concern) -> (&'static str, &'static str) {
     }
 }
 
-fn report_json(outcome: &str, report: &Report, last_point: Option<&Point>) -> Value {
+fn report_json(outcome: &str, report: &LossReport, last_point: Option<&Point>) -> Value {
     let shard = |loss: &ShardLoss| {
         json!({
             "shard": loss.shard.0,
@@ -223,7 +223,7 @@ fn report_json(outcome: &str, report: &Report, last_point: Option<&Point>) -> Va
     })
 }
 
-fn report_text(report: &Report) -> String {
+fn report_text(report: &LossReport) -> String {
     if report.recovered.is_empty() {
         return "Every shard still has a quorum, so nothing is lost.\n".to_owned();
     }

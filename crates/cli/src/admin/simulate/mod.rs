@@ -5,18 +5,18 @@
 //! | module | contents |
 //! |---|---|
 //! | `nodes` | which nodes are lost, and where new ones go |
-//! | `report` | the result, as JSON and as text |
+//! | `forecast` | the result, as JSON and as text |
 
+mod forecast;
 mod nodes;
-mod report;
 
 use super::policy;
 use super::query::{query_directory, unexpected_answer};
 use crate::output::{Exit, Failure, stdout, text};
 use crate::session::Session;
+use forecast::Forecast;
 use host::rehearsal::{Scenario, Work, rehearse};
 use placement::ClusterPolicy;
-use report::Report;
 use std::io::IsTerminal;
 use std::path::PathBuf;
 use wire::{DirectoryAnswer, DirectoryAsk};
@@ -62,7 +62,7 @@ pub async fn run(session: &Session<'_>, args: &SimulateArgs) -> Result<(), Failu
         add,
     };
     let replace_after_s = scenario.policy.as_ref().and_then(|next| next.replace_after_s);
-    let context = report::Context {
+    let context = forecast::Context {
         shards: snapshot.shards.len(),
         replace_after_s: replace_after_s.or(snapshot.policy.replace_after_s).unwrap_or(ClusterPolicy::REPLACE_AFTER_S),
         is_busy: directory.is_busy(),
@@ -81,6 +81,6 @@ pub async fn run(session: &Session<'_>, args: &SimulateArgs) -> Result<(), Failu
     }
 
     let rehearsal = rehearsal.map_err(|reason| Failure::new(Exit::Rejected, format!("{ACTION}: {reason}")))?;
-    let report = Report::new(&scenario, &rehearsal, &context);
+    let report = Forecast::new(&scenario, &rehearsal, &context);
     if session.globals.json { stdout::json(&report) } else { stdout::text(&report.to_string()) }
 }

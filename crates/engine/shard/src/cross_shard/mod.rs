@@ -196,9 +196,9 @@ impl CrossShard {
             match event {
                 Event::FieldChanged(FieldChange { field, shift: Some(_) }) => self.estates.note_changed(field.chunk()),
                 Event::FieldChanged(_) | Event::Cheered(_) | Event::DocumentsChanged(_) | Event::RecordChanged(_) => {}
-                Event::PaymentDue(channel) => {
-                    self.payments.mark_due(*channel);
-                    if self.payments.is_acknowledged(*channel) {
+                Event::PaymentDue(debt) => {
+                    self.payments.mark_due(*debt);
+                    if self.payments.is_acknowledged(*debt) {
                         cx.proposals.limit_deferral(Deferral::Awaited);
                     }
                 }
@@ -266,8 +266,8 @@ impl CrossShard {
 
     /// Queues the acknowledgements of payments that are held for the next round.
     pub fn queue_acks(&mut self, now: Mono, cx: &mut Context<'_>) {
-        for (channel @ (bucket, player), seq) in self.payments.take_acks(now, cx.proposals.room()) {
-            let is_awaited = cx.machine.game().is_some_and(|game| game.is_accruing(channel));
+        for (debt @ (bucket, player), seq) in self.payments.take_acks(now, cx.proposals.room()) {
+            let is_awaited = cx.machine.game().is_some_and(|game| game.is_accruing(debt));
             let deferral = if is_awaited { Deferral::Awaited } else { Deferral::Unawaited };
             cx.proposals.defer(Item::PaymentAck { bucket, player, seq }, Waiter::Nobody, deferral);
         }

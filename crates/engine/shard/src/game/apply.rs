@@ -1,6 +1,6 @@
 //! Applies an input to the game, and reports what changed as events.
 
-use super::{Channel, Game, Input, ShardSlot};
+use super::{Debt, Game, Input, ShardSlot};
 use actions::{Acted, ActionOutcome};
 use intershard::{Asker, Concluded, Mark, Payment, Run};
 use land::Touched;
@@ -44,7 +44,7 @@ pub enum Event {
     /// A [record](wire::stream::TopicKind::Record) may have changed, such as a player's state or a shared document.
     RecordChanged(Topic),
     /// A payment may be due from this bucket to this player.
-    PaymentDue(Channel),
+    PaymentDue(Debt),
     /// This errand has begun, and so may later ones of the same player.
     ErrandsBegun(ErrandId),
     /// A command that waited for other shards has its outcome.
@@ -109,7 +109,7 @@ impl Game {
     /// Applies `input` at log time `now`, and appends its events. [Its pages](Game::missing_to_apply) must be in memory.
     pub(crate) fn apply(&mut self, now: Millis, input: Input<'_>, events: &mut Vec<Event>) -> Output {
         let output = self.dispatch(now, input, events);
-        self.0.notices().take_side_payments().for_each(|channel| events.push(Event::PaymentDue(channel)));
+        self.0.notices().take_side_payments().for_each(|debt| events.push(Event::PaymentDue(debt)));
         output
     }
 

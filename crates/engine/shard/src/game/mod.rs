@@ -29,11 +29,10 @@ pub(crate) use cheers::outbox_cheers;
 pub use input::{Input, ShardSlot};
 pub(crate) use memory::heap_bytes;
 pub(crate) use pages::PageHome;
-pub(crate) use pending::Channel;
 pub use queries::is_local;
 pub(crate) use queries::scanned_chunks;
 // The values that the engine stores or carries without interpreting them.
-pub use intershard::{Errand, Report};
+pub use intershard::{Debt, Errand, Report};
 pub use intershard::{EstateReport, EstateReportId, Payment};
 pub use land::{LazyPage, PageError, Sweep};
 pub use world::rules::version::check as check_rules_version;

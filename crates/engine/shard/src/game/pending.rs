@@ -2,14 +2,11 @@
 
 use super::apply::{mark, shard_slots};
 use super::{Game, Input, ShardSlot};
-use intershard::{Errand, EstateReport, Payment, Report};
+use intershard::{Debt, Errand, EstateReport, Payment, Report};
 use land::LazyPage;
-use primitives::{AccessList, Bucket, ChunkId, PlayerName};
+use primitives::{AccessList, ChunkId};
 use std::collections::BTreeSet;
 use world::{ErrandId, Outcome};
-
-/// The bucket that pays, and the player who is paid. A channel has at most one payment in flight.
-pub(crate) type Channel = (Bucket, PlayerName);
 
 /// A transaction for which every participant has voted yes.
 pub(crate) struct Commit {
@@ -21,17 +18,17 @@ pub(crate) struct Commit {
 }
 
 impl Game {
-    /// The payments in flight, by channel, beginning after `after`.
-    pub(crate) fn payments(&self, after: Option<Channel>) -> impl Iterator<Item = Payment> {
+    /// The payments in flight, by debt, beginning after `after`.
+    pub(crate) fn payments(&self, after: Option<Debt>) -> impl Iterator<Item = Payment> {
         self.0.parts().ledger.outbox().payments(after)
     }
 
-    pub(crate) fn payment(&self, (from, player): Channel) -> Option<Payment> {
+    pub(crate) fn payment(&self, (from, player): Debt) -> Option<Payment> {
         self.0.accounts().payment(from, player)
     }
 
-    /// Whether further earnings wait for the acknowledgement of the channel's payment.
-    pub(crate) fn is_accruing(&self, (from, player): Channel) -> bool {
+    /// Whether further earnings wait for the acknowledgement of the debt's payment.
+    pub(crate) fn is_accruing(&self, (from, player): Debt) -> bool {
         self.0.accounts().is_accruing(from, player)
     }
 

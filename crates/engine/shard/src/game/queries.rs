@@ -140,13 +140,11 @@ impl Game {
     pub(crate) fn is_undecided(&self, query: &Query, Slot(by): Slot, may_wait: bool) -> bool {
         let land = &self.0;
         match query {
-            Query::Field(field) => land.parts().histories.intents().contains_as_of(*field, by),
-            Query::Fields(fields) => {
-                fields.iter().any(|field| land.parts().histories.intents().contains_as_of(*field, by))
-            }
-            Query::View(rect) => land.parts().histories.intents().any_in_rect(*rect, by),
+            Query::Field(field) => land.parts().inbox.intents().contains_as_of(*field, by),
+            Query::Fields(fields) => fields.iter().any(|field| land.parts().inbox.intents().contains_as_of(*field, by)),
+            Query::View(rect) => land.parts().inbox.intents().any_in_rect(*rect, by),
             Query::Holdings(player) | Query::Dues(player) | Query::Estate(player) => {
-                land.parts().histories.intents().any_of_player(player, by)
+                land.parts().inbox.intents().any_of_player(player, by)
             }
             Query::Trades(player) => may_wait && land.activities().is_trading(player),
             // The second part of a change may be visible already.
@@ -155,7 +153,7 @@ impl Game {
                     land.activities().is_locked(&player, name)
                 }
                 RecordQuery::Documents(Selection::One(Holder::Field(field), _), _) => {
-                    land.parts().histories.intents().contains_as_of(field, by)
+                    land.parts().inbox.intents().contains_as_of(field, by)
                 }
                 RecordQuery::Documents(Selection::Player(player), _) | RecordQuery::Player(player) => {
                     may_wait && land.activities().has_locks(&player)
@@ -189,7 +187,7 @@ impl Game {
 
     /// What `player` holds in this shard; `None` while an unresolved transaction could change that.
     pub fn committed_holdings(&self, player: &PlayerName) -> Option<Holdings> {
-        (!self.0.parts().histories.intents().any_of_player(player, u64::MAX)).then(|| self.holdings(player))
+        (!self.0.parts().inbox.intents().any_of_player(player, u64::MAX)).then(|| self.holdings(player))
     }
 
     fn holdings(&self, player: &PlayerName) -> Holdings {

@@ -11,7 +11,7 @@ use crate::parts::chunks::Chunks;
 use crate::parts::documents::PlayerDocuments;
 use crate::parts::estate_index::EstateIndex;
 use crate::parts::estate_reports::EstateReports;
-use crate::parts::histories::Histories;
+use crate::parts::inbox::Inbox;
 use crate::parts::journal::Journal;
 use crate::parts::ledger::Ledger;
 use crate::parts::ownership::Ownership;
@@ -81,7 +81,7 @@ borrows! {
     /// Fields, their owners and their cheers. The chunks concerned must be in memory.
     fields() -> FieldsRef, fields_mut() -> FieldsMut with notices:
         changes { chunks: Chunks, ownership: Ownership, tenures: Tenures, estate_reports: EstateReports, ledger: Ledger }
-        reads { histories: Histories, journal: Journal };
+        reads { inbox: Inbox, journal: Journal };
 
     /// The documents on fields, players and keys. The pages concerned must be in memory.
     documents() -> DocumentsRef, documents_mut() -> DocumentsMut with notices:

@@ -133,7 +133,7 @@ impl Land {
                 part.documents.iter().map(|edit| LazyPage::of_document(part.holder, edit.collection)).collect()
             }
             Target::ReceivedErrands(player, first) => {
-                forgotten_buckets(first).map(|bucket| LazyPage::History(bucket, player)).collect()
+                forgotten_buckets(first).map(|bucket| LazyPage::Inbox(bucket, player)).collect()
             }
             Target::Bucket(_) => Vec::new(),
         }
@@ -143,7 +143,7 @@ impl Land {
     pub fn rows_for_errand(&self, errand: &Errand) -> impl Iterator<Item = LazyPage> + use<> {
         let site = errand.chore.site();
         let activity = if let Site::Home(player) = site { Some(LazyPage::Activity(player)) } else { None };
-        std::iter::once(LazyPage::History(site.bucket(self.env.seed), errand.id.player)).chain(activity)
+        std::iter::once(LazyPage::Inbox(site.bucket(self.env.seed), errand.id.player)).chain(activity)
     }
 
     /// The row for [`Land::conclude`]. An activity that waits for a report is never evicted.

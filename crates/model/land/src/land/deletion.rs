@@ -43,7 +43,7 @@ impl Land {
     /// The player's account is closed, so no errand is pending, and a leader [refuses](Land::screen) a late duplicate.
     pub(super) fn forget_errands(&mut self, player: PlayerName, first: Bucket) -> ActionOutcome {
         for bucket in forgotten_buckets(first) {
-            self.parts.histories.forget_rejected((bucket, player));
+            self.parts.inbox.forget_rejected((bucket, player));
         }
         ActionOutcome::Done
     }
@@ -67,7 +67,7 @@ impl Land {
             self.fields_mut().emit_field(kind, player, field);
             effects.fields.push((field, Shift::between(Some(&player), None)));
         }
-        if locked == 0 && self.parts.histories.intents().incoming(&player, chunk) == 0 {
+        if locked == 0 && self.parts.inbox.intents().incoming(&player, chunk) == 0 {
             ActionOutcome::Done
         } else {
             ActionOutcome::Pending
@@ -79,7 +79,7 @@ impl Land {
         if !self.parts.tenures.get(&(chunk, player)).is_some_and(|renewed| self.fields().is_overdue(*renewed)) {
             return ActionOutcome::Done;
         }
-        if self.parts.histories.intents().any_of_player(&player, u64::MAX) {
+        if self.parts.inbox.intents().any_of_player(&player, u64::MAX) {
             return ActionOutcome::Pending;
         }
         let outcome = self.release_land(EventKind::Lapsed, player, chunk, effects);

@@ -2,7 +2,7 @@
 
 use super::Land;
 use super::borrows::FieldsMut;
-use crate::parts::histories::intents::Intent;
+use crate::parts::inbox::intents::Intent;
 use crate::parts::paged_table::Paged;
 use intershard::{Chore, Errand, Report, Run};
 use intershard::{Debt, Transfer};
@@ -40,7 +40,7 @@ impl Land {
             return Some(Run { report, changes: Vec::new(), owes: None, begun: None });
         }
         let from = chore.site().bucket(self.env.seed);
-        if self.parts.histories.get(&(from, id.player)).is_some_and(|history| history.has_ended(id.number)) {
+        if self.parts.inbox.get(&(from, id.player)).is_some_and(|received| received.has_ended(id.number)) {
             return None;
         }
         let mut run = match chore {
@@ -75,7 +75,7 @@ impl Land {
                 )
             }
             Chore::Settle(_, prepare, commit) => {
-                let intent = self.parts.histories.take_intent(from, ErrandId { number: *prepare, ..id });
+                let intent = self.parts.inbox.take_intent(from, ErrandId { number: *prepare, ..id });
                 let (changes, owes) = intent.map(|intent| self.resolve(id.player, intent, *commit)).unwrap_or_default();
                 Run { changes, owes, ..unchanged(id, Ok(())) }
             }
@@ -93,7 +93,7 @@ impl Land {
         };
 
         run.report.outcome = run.report.outcome.for_level(self.env.level);
-        self.parts.histories.record(from, &run.report, floor);
+        self.parts.inbox.record(from, &run.report, floor);
         self.parts.ledger.bring(run.report.spent);
         Some(run)
     }
@@ -131,13 +131,13 @@ impl Land {
 
     /// Records the intent and votes yes, or votes no.
     fn vote(&mut self, bucket: Bucket, id: ErrandId, intent: Result<Intent, Rejection>) -> Run {
-        unchanged(id, intent.map(|intent| self.parts.histories.add_intent(bucket, id, intent, self.env.entry)))
+        unchanged(id, intent.map(|intent| self.parts.inbox.add_intent(bucket, id, intent, self.env.entry)))
     }
 
     /// The report of an errand that ran here, if it is still retained and its page is in memory.
     pub fn report(&self, errand: &Errand) -> Option<Report> {
         let from = errand.chore.site().bucket(self.env.seed);
-        self.parts.histories.rows().peek(&(from, errand.id.player))?.report(errand.id)
+        self.parts.inbox.rows().peek(&(from, errand.id.player))?.report(errand.id)
     }
 
     /// Commits or aborts an intent of the trade that `acceptor` coordinates. Returns the fields that changed hands, and the payment now due.
@@ -153,7 +153,7 @@ impl Land {
             }
             Intent::Fields(fields) if commit => {
                 if let Some(Transfer { from, to, .. }) = fields.first() {
-                    self.parts.histories.expose(from, to);
+                    self.parts.inbox.expose(from, to);
                 }
                 (fields.iter().map(|transfer| self.fields_mut().hand_over(transfer)).collect(), None)
             }

@@ -13,7 +13,7 @@ pub(super) const TIME_TO_LIVE: Millis = Millis(600_000);
 impl Land {
     /// Whether this land has no pending errand, no transaction and no unresolved intent.
     pub fn is_settled(&self) -> bool {
-        self.parts.activities.is_settled() && self.parts.histories.is_settled()
+        self.parts.activities.is_settled() && self.parts.inbox.is_settled()
     }
 
     /// Applies an errand's report, which was produced at `mark`; `None` for a duplicate.

@@ -5,7 +5,7 @@ use super::borrows::FieldsMut;
 use super::notices::Notices;
 use crate::parts::documents::DocumentSet;
 use crate::parts::estate_reports::EstateReports;
-use crate::parts::histories::intents::IntentIndex;
+use crate::parts::inbox::intents::IntentIndex;
 use crate::parts::ledger::Ledger;
 use crate::parts::ownership::Ownership;
 use crate::parts::tenures::Tenures;
@@ -117,7 +117,7 @@ impl FieldsMut<'_> {
                 chunk: id,
                 mechanics: &self.env.rules.mechanics,
                 ticks: self.journal.ticks(),
-                intents: self.histories.intents(),
+                intents: self.inbox.intents(),
                 documents,
                 ownership: self.ownership,
                 reports: self.estate_reports,

@@ -59,7 +59,7 @@ use crate::parts::documents::PlayerDocuments;
 use crate::parts::estate_index::EstateIndex;
 use crate::parts::estate_reports::EstateReports;
 use crate::parts::expiry::Sweep;
-use crate::parts::histories::Histories;
+use crate::parts::inbox::Inbox;
 use crate::parts::journal::Journal;
 use crate::parts::ledger::Ledger;
 use crate::parts::ownership::Ownership;
@@ -116,7 +116,7 @@ paged_parts! {
             deletion: Deletion::EraseWhenIdle(|land, player| land.activities_mut().erase_trades(player)),
             export: ["trades"], restore: Restore::Reconcile
         }
-        histories: Histories => History(bucket, player) { deletion: Deletion::Cleanup, export: [], restore: Restore::Reconcile }
+        inbox: Inbox => Inbox(bucket, player) { deletion: Deletion::Cleanup, export: [], restore: Restore::Reconcile }
         // An entry is the studio's record of what it has done. It has digests in place of values, and expires.
         journal: Journal { deletion: Deletion::Kept, export: ["actions"], restore: Restore::Nothing }
         bindings: Bindings { deletion: Deletion::Cleanup, export: [], restore: Restore::Nothing }
@@ -215,7 +215,7 @@ impl Land {
         self.parts.journal.advance(self.env.level, ticks);
         if self.env.level >= FeatureLevel::FIFTH {
             let sweep = Sweep { hours: ticks, ticks: self.parts.journal.ticks() };
-            self.parts.ledger.expire_channels(sweep);
+            self.parts.ledger.expire_payables(sweep);
             self.parts.estate_index.expire(sweep);
         }
     }

@@ -1,7 +1,7 @@
 //! Wallets, and both ends of the payments into them.
 
 use super::borrows::{AccountsMut, AccountsRef};
-use crate::parts::ledger::outbox::Channel;
+use crate::parts::ledger::outbox::Payable;
 use crate::parts::ledger::wallets::Wallet;
 use intershard::{Due, Payment};
 use world::{Acorns, Bucket, EventKind, Millis, PlayerName, PlayerView, Rejection};
@@ -33,13 +33,13 @@ impl AccountsRef<'_> {
 
     /// The payment in flight from a bucket to a player, if there is one.
     pub fn payment(self, from: Bucket, player: PlayerName) -> Option<Payment> {
-        let channel = self.ledger.outbox().get(&(from, player)).filter(|channel| channel.is_sending());
-        channel.map(|channel| channel.payment(from, player))
+        let payable = self.ledger.outbox().get(&(from, player)).filter(|payable| payable.is_sending());
+        payable.map(|payable| payable.payment(from, player))
     }
 
     /// Whether further earnings wait behind that payment.
     pub fn is_accruing(self, from: Bucket, player: PlayerName) -> bool {
-        self.ledger.outbox().get(&(from, player)).is_some_and(Channel::is_accruing)
+        self.ledger.outbox().get(&(from, player)).is_some_and(Payable::is_accruing)
     }
 
     /// The acorns of a player; none without an open wallet.

@@ -66,7 +66,9 @@ impl Land {
     /// The name and the size of each part.
     pub fn sizes(&self) -> Vec<(&'static str, Size)> {
         let has_head = self.head.counters.is_some() || self.head.is_outdated(&self.counters());
-        let mut sizes = self.parts.sizes();
+        // The names are labels of a metric, so the inbox keeps its released one.
+        let label = |(name, size)| (if name == "inbox" { "histories" } else { name }, size);
+        let mut sizes: Vec<_> = self.parts.sizes().into_iter().map(label).collect();
         sizes.push(("head", Size { pages: has_head.into(), bytes: size_of::<Self>() }));
         sizes
     }
@@ -135,6 +137,6 @@ impl Land {
     }
 
     fn escrowed(&self) -> Acorns {
-        self.parts.activities.escrowed().plus(self.parts.histories.escrowed())
+        self.parts.activities.escrowed().plus(self.parts.inbox.escrowed())
     }
 }

@@ -59,7 +59,7 @@ pub struct Head {
     /// Omitted until the journal has had a segment.
     #[serde(default)]
     journal: Option<LatestEntry>,
-    /// Omitted until a payment channel has expired, which takes feature level 5.
+    /// Omitted until a payable has expired, which takes feature level 5.
     #[serde(default)]
     payment_floor: u64,
 }

@@ -16,7 +16,7 @@ pub enum PageKey {
     Chunk(ChunkId),
     /// A player's wallet, and the last payment it took from each bucket.
     Player(PlayerName),
-    /// What a bucket owes a player.
+    /// A payable: what a bucket owes a player. The name is released, and unrelated to the channels that have [lines](PageKey::Lines).
     Channel(Bucket, PlayerName),
     /// A player's number of fields in each chunk. Written only at feature level 1, and overridden by a chunk's page that lists its owners.
     /// That form needs one page per changed chunk instead of one per claiming player.
@@ -88,7 +88,7 @@ pub enum LazyPage {
     /// See [`PageKey::Affairs`].
     Activity(PlayerName),
     /// See [`PageKey::Ran`].
-    History(Bucket, PlayerName),
+    Inbox(Bucket, PlayerName),
     /// See [`PageKey::Documents`].
     Documents(PlayerName),
     /// See [`PageKey::Shared`].
@@ -113,7 +113,7 @@ impl LazyPage {
             Self::Chunk(chunk) => PageKey::Chunk(chunk),
             Self::Journal(id) => PageKey::JournalSegment(id),
             Self::Activity(player) => PageKey::Affairs(player),
-            Self::History(bucket, player) => PageKey::Ran(bucket, player),
+            Self::Inbox(bucket, player) => PageKey::Ran(bucket, player),
             Self::Documents(player) => PageKey::Documents(player),
             Self::Shared(id) => PageKey::Shared(id),
             Self::Lines(id) => PageKey::Lines(id),
@@ -132,7 +132,7 @@ impl PageKey {
     /// The first bytes of the keys of lazy pages.
     pub(crate) const CHUNK_TAG: u8 = 1;
     pub(crate) const ACTIVITY_TAG: u8 = 5;
-    pub(crate) const HISTORY_TAG: u8 = 6;
+    pub(crate) const INBOX_TAG: u8 = 6;
     pub(crate) const SEGMENT_TAG: u8 = 15;
     pub(crate) const DOCUMENTS_TAG: u8 = 16;
     pub(crate) const SHARED_TAG: u8 = 18;
@@ -177,7 +177,7 @@ impl PageKey {
             Self::Channel(bucket, name) => (3, &bucket.0.to_be_bytes()[..], Some(name)),
             Self::Estate(name) => (4, &[][..], Some(name)),
             Self::Affairs(name) => (Self::ACTIVITY_TAG, &[][..], Some(name)),
-            Self::Ran(bucket, name) => (Self::HISTORY_TAG, &bucket.0.to_be_bytes()[..], Some(name)),
+            Self::Ran(bucket, name) => (Self::INBOX_TAG, &bucket.0.to_be_bytes()[..], Some(name)),
             Self::Profile(name) => (7, &[][..], Some(name)),
             Self::Binding(id) => return write_compound(into, 8, id),
             Self::Journal(id) => return write_compound(into, 9, id),
@@ -208,7 +208,7 @@ impl PageKey {
             [3, a, b, ref text @ ..] => name(text).map(|name| Self::Channel(Bucket(u16::from_be_bytes([a, b])), name)),
             [4, ref text @ ..] => name(text).map(Self::Estate),
             [Self::ACTIVITY_TAG, ref text @ ..] => name(text).map(Self::Affairs),
-            [Self::HISTORY_TAG, a, b, ref text @ ..] => {
+            [Self::INBOX_TAG, a, b, ref text @ ..] => {
                 name(text).map(|name| Self::Ran(Bucket(u16::from_be_bytes([a, b])), name))
             }
             [7, ref text @ ..] => name(text).map(Self::Profile),

@@ -1,4 +1,4 @@
-//! From feature level 5, idle payment channels and the tombstones of the estate index expire after a week.
+//! From feature level 5, idle payables and the tombstones of the estate index expire after a week.
 //!
 //! They age by the [journal's ticks](super::journal), so a wrong clock or an outage expires nothing. Each hour ages a 24th of them by a
 //! day, which spreads the rewriting of their pages.

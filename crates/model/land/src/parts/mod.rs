@@ -10,7 +10,7 @@
 //! | `profiles`, `documents` | players' logins and progress; a studio's own data, loaded on demand |
 //! | `shared_documents` | the documents under keys; loaded on demand |
 //! | `channels` | the lines of channels; loaded on demand |
-//! | `activities`, `histories` | players' outgoing errands and trades; the errands that ran here; idle ones are loaded on demand |
+//! | `activities`, `inbox` | players' outgoing errands and trades; the errands that ran here; idle ones are loaded on demand |
 //! | `journal` | audited actions; loaded on demand |
 //! | `bindings`, `request_keys` | first-wins records |
 //! | `access` | bans and revocations |
@@ -27,7 +27,7 @@ pub mod documents;
 pub mod estate_index;
 pub mod estate_reports;
 pub mod expiry;
-pub mod histories;
+pub mod inbox;
 pub mod journal;
 mod key_filter;
 pub mod ledger;

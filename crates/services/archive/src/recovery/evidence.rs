@@ -1,7 +1,7 @@
 //! Reads the records of errands for a reconciliation. A world has one for each player in each bucket, so only those of the players with
 //! something under way stay in memory.
 
-use super::settlement::{Concern, Report, note};
+use super::settlement::{Concern, LossReport, note};
 use crate::error::Error;
 use crate::replay::{Replay, inconsistent};
 use land::{LazyPage, UsedNumbers, rows_in_trades};
@@ -17,14 +17,14 @@ const PLAYERS_PER_CHECKPOINT: usize = 4_096;
 pub(super) fn skip_used_numbers(
     world: &mut Replay,
     recovered_home: impl Fn(PlayerName) -> Option<ShardId>,
-    report: &mut Report,
+    report: &mut LossReport,
 ) -> Result<(), Error> {
     // The store must have every row as it is now.
     world.checkpoint()?;
     let mut used = UsedNumbers::new(|player| recovered_home(player).is_some());
     for (shard, _) in world.ranges() {
         let is_evidence = |page: &LazyPage| match *page {
-            LazyPage::History(_, player) => recovered_home(player).is_some(),
+            LazyPage::Inbox(_, player) => recovered_home(player).is_some(),
             page => matches!(page, LazyPage::Activity(_)),
         };
         world
@@ -51,7 +51,7 @@ pub(super) fn load_pending(world: &mut Replay) -> Result<(), Error> {
     rows.extend(world.rows_of_errands());
 
     let player_of = |row: &LazyPage| match *row {
-        LazyPage::Activity(player) | LazyPage::History(_, player) => Some(player),
+        LazyPage::Activity(player) | LazyPage::Inbox(_, player) => Some(player),
         LazyPage::Chunk(_)
         | LazyPage::Journal(_)
         | LazyPage::Documents(_)

@@ -2,7 +2,7 @@
 
 use super::Step;
 use super::assessment::Assessment;
-use super::settlement::{Report, ShardLoss};
+use super::settlement::{LossReport, ShardLoss};
 use crate::checkpoints::FIRST_SHARD;
 use crate::error::Error;
 use crate::nodes::{self, Nodes, SLOW, retry, unexpected};
@@ -42,7 +42,7 @@ pub(super) async fn install_all(
     nodes: &dyn Nodes,
     assessment: &Assessment,
     world: &mut Replay,
-    report: &Report,
+    report: &LossReport,
     progress: &dyn Fn(Step),
 ) -> Result<(), Error> {
     let mut installs = Vec::new();

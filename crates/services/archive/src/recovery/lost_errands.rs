@@ -3,7 +3,7 @@
 //! A concluded errand leaves no record in the player's shard, so this reads the reports in that shard's log, as far as a survivor has it.
 
 use super::assessment::Assessment;
-use super::settlement::{Concern, Report, note};
+use super::settlement::{Concern, LossReport, note};
 use crate::error::Error;
 use crate::nodes::Nodes;
 use crate::replay::{Replay, decode};
@@ -17,7 +17,7 @@ pub(super) async fn find(
     nodes: &dyn Nodes,
     assessment: &Assessment,
     world: &Replay,
-    report: &mut Report,
+    report: &mut LossReport,
 ) -> Result<(), Error> {
     let kept: BTreeMap<ShardId, Slot> =
         report.recovered.iter().filter_map(|loss| Some((loss.shard, world.get(loss.shard)?.slot))).collect();

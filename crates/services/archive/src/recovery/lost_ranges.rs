@@ -4,13 +4,13 @@
 //! merged again.
 
 use super::assessment::Assessment;
-use super::settlement::Report;
+use super::settlement::LossReport;
 use crate::checkpoints::FIRST_SHARD;
 use crate::error::Error;
 use crate::replay::Replay;
 use placement::{MergedShards, ShardId};
 
-pub(super) fn conform(world: &mut Replay, assessment: &Assessment, report: &mut Report) -> Result<(), Error> {
+pub(super) fn conform(world: &mut Replay, assessment: &Assessment, report: &mut LossReport) -> Result<(), Error> {
     // An archiver would wait for ever for a shard that only a cause names.
     let in_causes = world.shards().flat_map(|(.., state)| state.causes().iter()).map(|(shard, _)| shard);
     let absent = assessment.heard_of.iter().copied().chain(in_causes).filter(|shard| world.get(*shard).is_none());

@@ -30,7 +30,7 @@ mod revocations;
 mod salvage;
 mod settlement;
 
-pub use settlement::{Concern, Report, ShardLoss, settle_partial};
+pub use settlement::{Concern, LossReport, ShardLoss, settle_partial};
 
 use crate::checkpoints::FIRST_SHARD;
 use crate::error::Error;
@@ -100,7 +100,7 @@ pub struct Recovery<'a> {
 
 impl Recovery<'_> {
     /// Reports what a recovery would do, and changes nothing. `scratch` is empty.
-    pub async fn plan(&self, archived: Option<&mut Archived>, mut scratch: Replay) -> Result<Report, Error> {
+    pub async fn plan(&self, archived: Option<&mut Archived>, mut scratch: Replay) -> Result<LossReport, Error> {
         let assessment = Assessment::take_when_applied(self, archived.as_deref()).await?;
         self.prepare(&assessment, archived, &mut scratch).await
     }
@@ -111,7 +111,7 @@ impl Recovery<'_> {
         mut archived: Option<&mut Archived>,
         mut scratch: Replay,
         progress: &dyn Fn(Step),
-    ) -> Result<Report, Error> {
+    ) -> Result<LossReport, Error> {
         install::fence(self.nodes, &Assessment::take(self, archived.as_deref()).await?, &self.lost).await?;
         progress(Step::Fenced);
         let assessment = Assessment::take_when_applied(self, archived.as_deref()).await?;
@@ -137,7 +137,7 @@ impl Recovery<'_> {
         assessment: &Assessment,
         archived: Option<&mut Archived>,
         world: &mut Replay,
-    ) -> Result<Report, Error> {
+    ) -> Result<LossReport, Error> {
         let hold = |keep_ms| Retention {
             archiver: self.id,
             archived: Vec::new(),
@@ -156,7 +156,7 @@ impl Recovery<'_> {
         assessment: &Assessment,
         archived: Option<&mut Archived>,
         world: &mut Replay,
-    ) -> Result<Report, Error> {
+    ) -> Result<LossReport, Error> {
         let salvaged = salvage::load(self.nodes, assessment, archived, world).await?;
         if salvaged.contains_key(&FIRST_SHARD) {
             revocations::carry_over(self.nodes, assessment, world).await?;

@@ -14,7 +14,7 @@ use world::{Bucket, Millis, PlayerName};
 
 /// What a recovery loses or may lose.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Report {
+pub struct LossReport {
     /// The number of shards of the world.
     pub shards: usize,
     /// The shards without a quorum, by bucket.
@@ -27,7 +27,7 @@ pub struct Report {
     pub unchecked: Vec<NodeId>,
 }
 
-pub(super) fn note(report: &mut Report, player: PlayerName, concerns: impl IntoIterator<Item = Concern>) {
+pub(super) fn note(report: &mut LossReport, player: PlayerName, concerns: impl IntoIterator<Item = Concern>) {
     for concern in concerns {
         report.players.entry(player).or_default().insert(concern);
     }
@@ -73,7 +73,7 @@ pub(super) fn settle(
     world: &mut Replay,
     assessment: &Assessment,
     salvaged: &BTreeMap<ShardId, Salvaged>,
-) -> Result<Report, Error> {
+) -> Result<LossReport, Error> {
     let recovered: BTreeSet<ShardId> = salvaged.keys().copied().collect();
     let mut report = reconcile_shards(world, &recovered)?;
     report.unchecked =
@@ -106,19 +106,19 @@ pub(super) fn settle(
 }
 
 /// Makes a valid world of a partial restore point, whose `silent` shards lack slots that others may have acted on.
-pub fn settle_partial(world: &mut Replay, silent: &[ShardId]) -> Result<Report, Error> {
+pub fn settle_partial(world: &mut Replay, silent: &[ShardId]) -> Result<LossReport, Error> {
     reconcile_shards(world, &silent.iter().copied().collect())
 }
 
-fn reconcile_shards(world: &mut Replay, recovered: &BTreeSet<ShardId>) -> Result<Report, Error> {
+fn reconcile_shards(world: &mut Replay, recovered: &BTreeSet<ShardId>) -> Result<LossReport, Error> {
     let audit = audit_fields(world)?;
     let ranges = world.ranges();
     let holder = |bucket: Bucket| ranges[ranges.partition_point(|(_, (first, _))| *first <= bucket) - 1].0;
     let Some(seed) = world.shards().find_map(|(.., state)| Some(state.genesis()?.seed)) else {
-        return Ok(Report::default());
+        return Ok(LossReport::default());
     };
 
-    let mut report = Report { shards: ranges.len(), ..Report::default() };
+    let mut report = LossReport { shards: ranges.len(), ..LossReport::default() };
     let home = |player: PlayerName| holder(Bucket::of_player(seed, &player));
     evidence::skip_used_numbers(world, |player| Some(home(player)).filter(|it| recovered.contains(it)), &mut report)?;
     evidence::load_pending(world)?;
@@ -150,5 +150,5 @@ fn reconcile_shards(world: &mut Replay, recovered: &BTreeSet<ShardId>) -> Result
             note(&mut report, player, [Concern::LandWithoutCamp]);
         }
     }
-    Ok(Report { difference: reconciliation.difference, ..report })
+    Ok(LossReport { difference: reconciliation.difference, ..report })
 }

@@ -8,7 +8,7 @@ use crate::machine::Machine;
 use crate::network::index;
 use crate::random::Random;
 use crate::tools::Environment;
-use archive::recovery::{Archived, Recovery, Report};
+use archive::recovery::{Archived, LossReport, Recovery};
 use archive::{Catalog, Error, MemoryStore};
 use futures_util::future::{Either, FutureExt, select};
 use paxos::NodeId;
@@ -27,8 +27,8 @@ const KILL_PPM: u32 = 300_000;
 #[derive(Debug, Default)]
 pub(super) struct Salvage {
     /// Set by the tool when it ends.
-    ended: Rc<RefCell<Option<Result<Report, Error>>>>,
-    report: Option<Report>,
+    ended: Rc<RefCell<Option<Result<LossReport, Error>>>>,
+    report: Option<LossReport>,
 }
 
 /// What the tool needs for each attempt.
@@ -40,7 +40,7 @@ struct RecoveryTool {
 }
 
 impl RecoveryTool {
-    async fn run(self, mut random: Random, is_killed: bool) -> Result<Report, Error> {
+    async fn run(self, mut random: Random, is_killed: bool) -> Result<LossReport, Error> {
         let mut attempts = 0;
         loop {
             self.environment.pause(SECOND).await;
@@ -56,7 +56,7 @@ impl RecoveryTool {
         }
     }
 
-    async fn attempt(&self, id: u64) -> Result<Report, Error> {
+    async fn attempt(&self, id: u64) -> Result<LossReport, Error> {
         let (nodes, lost, mut archived) = (&*self.environment, self.lost.clone(), self.load_archive().await?);
         Recovery { nodes, cluster: CLUSTER, lost, id }.run(archived.as_mut(), scratch(self.memory_bytes), &|_| ()).await
     }
@@ -120,7 +120,7 @@ impl Cluster {
     }
 
     /// What the recovery has reported, once it has succeeded.
-    pub fn salvage_report(&self) -> Option<&Report> {
+    pub fn salvage_report(&self) -> Option<&LossReport> {
         self.salvage.report.as_ref()
     }
 

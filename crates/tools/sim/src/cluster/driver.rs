@@ -193,7 +193,7 @@ impl Cluster {
                     land::LazyPage::Chunk(_) => self.stats.chunk_loads += 1,
                     land::LazyPage::Journal(_) => self.stats.segment_loads += 1,
                     land::LazyPage::Activity(_)
-                    | land::LazyPage::History(..)
+                    | land::LazyPage::Inbox(..)
                     | land::LazyPage::Documents(_)
                     | land::LazyPage::Shared(_)
                     | land::LazyPage::Lines(_) => {

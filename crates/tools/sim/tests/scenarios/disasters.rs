@@ -1,7 +1,7 @@
 //! Recovery without a majority. Random seeds cover the settlement of payments, errands and trades; these cover single rules.
 
 use crate::harness::*;
-use archive::recovery::{Concern, Report};
+use archive::recovery::{Concern, LossReport};
 use client_proto::{Read, Success};
 use land::Discrepancy;
 use placement::ShardId;
@@ -15,7 +15,7 @@ use wire::{BackupAsk, DirectoryAsk, RequestBody};
 use world::{Command, CropId, FieldId, PlayerName, Rect};
 
 /// Recovers the cluster without `lost`, and waits until it serves.
-pub fn recover(cluster: &mut Cluster, lost: &[NodeId]) -> Report {
+pub fn recover(cluster: &mut Cluster, lost: &[NodeId]) -> LossReport {
     cluster.lose(lost);
     cluster.interceptor().clear();
     cluster.run_until(60 * SECOND, |cluster| cluster.salvage_report().is_some());

@@ -12,18 +12,18 @@ use wire::{AnswerBody, Level, Query, Reply};
 use world::{Acorns, Bucket, Command, CropId, PlayerName};
 
 /// This many payments in flight, each from its own bucket.
-fn owed(count: u16) -> BTreeMap<Channel, Payment> {
+fn owed(count: u16) -> BTreeMap<Debt, Payment> {
     let player: PlayerName = "scrat".parse().expect("a name");
     let payment = |from| ((from, player), Payment::new(from, player, 1, Acorns(1)));
     (0..count).map(Bucket).map(payment).collect()
 }
 
-fn due(payments: &mut Payments, owed: &BTreeMap<Channel, Payment>) -> Vec<Channel> {
-    let behind = |after: Option<Channel>| {
+fn due(payments: &mut Payments, owed: &BTreeMap<Debt, Payment>) -> Vec<Debt> {
+    let behind = |after: Option<Debt>| {
         let from = after.map_or(Bound::Unbounded, Bound::Excluded);
         owed.range((from, Bound::Unbounded)).take(RETRY_WINDOW).map(|(_, payment)| *payment).collect()
     };
-    let due = payments.take_due(behind, |channel| owed.get(&channel).copied());
+    let due = payments.take_due(behind, |debt| owed.get(&debt).copied());
     due.iter().map(|payment| (payment.from, payment.player)).collect()
 }
 
@@ -49,14 +49,14 @@ fn a_new_payment_is_sent_immediately_and_once() {
     let mut owed = owed(3);
     let mut payments = Payments::new(true);
     assert_eq!(due(&mut payments, &owed).len(), 3);
-    let channel = *owed.keys().next().expect("three");
-    payments.due.insert(channel);
+    let debt = *owed.keys().next().expect("three");
+    payments.due.insert(debt);
     assert_eq!(due(&mut payments, &owed), [], "it is under way");
-    owed.get_mut(&channel).expect("there").seq = 2;
-    payments.due.insert(channel);
-    assert_eq!(due(&mut payments, &owed), [channel]);
-    owed.remove(&channel);
-    payments.due.insert(channel);
+    owed.get_mut(&debt).expect("there").seq = 2;
+    payments.due.insert(debt);
+    assert_eq!(due(&mut payments, &owed), [debt]);
+    owed.remove(&debt);
+    payments.due.insert(debt);
     assert_eq!(due(&mut payments, &owed), []);
     assert_eq!(payments.sent.len(), 2, "an acknowledged payment is dropped");
 }

@@ -33,11 +33,11 @@ impl Reconciler<'_, '_> {
             let chunks =
                 land.parts.ownership.players().map(|player| (player, land.parts.ownership.chunks_of(&player).len()));
             let founding = land.parts.activities.errands_after(None).filter(|errand| self.is_unbuilt_camp(errand));
-            let reported = land.parts.ledger.outbox().iter().map(|(&(from, player), channel)| {
+            let reported = land.parts.ledger.outbox().iter().map(|(&(from, player), payable)| {
                 // The count already reflects a payment that lacks only its acknowledgement.
-                let payment = channel.payment(from, player);
+                let payment = payable.payment(from, player);
                 let is_received = self.land(Site::Home(player)).parts.ledger.wallets().has_received(&payment);
-                (player, channel.camps_lost() - if is_received { payment.tally.camps_lost().into() } else { 0 })
+                (player, payable.camps_lost() - if is_received { payment.tally.camps_lost().into() } else { 0 })
             });
             for (player, explained) in chunks.chain(founding.map(|errand| (errand.id.player, 1))).chain(reported) {
                 excess.entry(player).and_modify(|count| *count = count.saturating_sub(explained));
@@ -49,7 +49,7 @@ impl Reconciler<'_, '_> {
 
     /// Whether `errand` founds a camp that is not among its player's chunks yet.
     fn is_unbuilt_camp(&self, errand: &Errand) -> bool {
-        let report = || self.history(errand.chore.site(), errand.id.player)?.report(errand.id);
+        let report = || self.received(errand.chore.site(), errand.id.player)?.report(errand.id);
         matches!(errand.chore, Chore::Camp(..))
             && report().is_none_or(|report| matches!(report.outcome, Outcome::Rejected(_)))
     }

@@ -13,9 +13,9 @@ pub fn players_with_half_a_change(parts: &mut [WorldPart<'_>]) -> BTreeSet<Playe
     let mut players = BTreeSet::new();
     // The report of an errand that has ended is gone, so the player's part is dropped whatever the other land has decided.
     for errand in world.lands().flat_map(|land| land.parts.activities.errands_after(None)) {
-        let history = world.history(errand.chore.site(), errand.id.player);
+        let received = world.received(errand.chore.site(), errand.id.player);
         if matches!(errand.chore, Chore::Change(..) | Chore::ChangeOther(..))
-            && history.is_some_and(|it| it.has_ended(errand.id.number))
+            && received.is_some_and(|it| it.has_ended(errand.id.number))
         {
             players.insert(errand.id.player);
         }

@@ -9,9 +9,9 @@ impl Reconciler<'_, '_> {
     /// Concludes each pending errand of a recovered land that has run, and then those that follow from it.
     pub(super) fn conclude_errands(&mut self) {
         let mut floors = BTreeMap::<PlayerName, u64>::new();
-        for ((_, player), history) in self.lands().flat_map(|land| land.parts.histories.resident()) {
+        for ((_, player), received) in self.lands().flat_map(|land| land.parts.inbox.resident()) {
             let floor = floors.entry(*player).or_default();
-            *floor = history.floor().max(*floor);
+            *floor = received.floor().max(*floor);
         }
         loop {
             let recovered = self.lands.iter().filter(|part| part.is_recovered);
@@ -41,9 +41,9 @@ impl Reconciler<'_, '_> {
     /// The report of an errand that has run, and whether it is invented. The receiver drops a report once the sender has moved on, and
     /// would then never answer.
     fn report_of(&self, errand: &Errand) -> Option<(Report, bool)> {
-        let history = self.history(errand.chore.site(), errand.id.player)?;
-        let invented = || history.has_ended(errand.id.number).then(|| (invented_report(errand), true));
-        history.report(errand.id).map(|report| (report, false)).or_else(invented)
+        let received = self.received(errand.chore.site(), errand.id.player)?;
+        let invented = || received.has_ended(errand.id.number).then(|| (invented_report(errand), true));
+        received.report(errand.id).map(|report| (report, false)).or_else(invented)
     }
 }
 

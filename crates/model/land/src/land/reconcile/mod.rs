@@ -10,7 +10,7 @@
 //! | `numbers` | the counters of errands and offers |
 //! | `errands` | errands that have already run |
 //! | `trades` | transactions, forgotten votes, and intents without a transaction |
-//! | `payments` | the payment numbers of channels and wallets |
+//! | `payments` | the payment numbers of payables and wallets |
 //! | `camps` | the players' counts of their camps |
 //! | `changes` | nothing: it finds the changes that are kept in part |
 //! | `estates` | the estate index |
@@ -30,7 +30,7 @@ pub use trades::{chunks_in_trades, rows_in_trades};
 
 use super::Land;
 use super::audit::held_and_created;
-use crate::parts::histories::ErrandHistory;
+use crate::parts::inbox::ReceivedErrands;
 use crate::parts::paged_table::Paged;
 use intershard::{Asker, Concluded, Mark, Site};
 use std::collections::{BTreeMap, BTreeSet};
@@ -96,7 +96,7 @@ pub fn reconcile(parts: &mut [WorldPart<'_>]) -> Reconciliation {
 /// The second half of [`reconcile`], for a world that is too large for that. It begins errands, so the recovered lands must have
 /// [skipped the used numbers](Land::skip_used_numbers).
 ///
-/// These must be in memory: the rows of the pending errands, the documents that their changes lock, [`rows_in_trades`], all histories of
+/// These must be in memory: the rows of the pending errands, the documents that their changes lock, [`rows_in_trades`], all inbox rows of
 /// the players that any of these rows names, and [`chunks_in_trades`].
 pub fn settle_pending(parts: &mut [WorldPart<'_>]) -> Reconciliation {
     Reconciler { lands: parts, result: Reconciliation::default() }.settle()
@@ -147,8 +147,8 @@ impl Reconciler<'_, '_> {
     }
 
     /// The errands of `player` that ran at `site`.
-    fn history(&self, site: Site, player: PlayerName) -> Option<&ErrandHistory> {
-        self.land(site).parts.histories.rows().peek(&(self.bucket(site), player))
+    fn received(&self, site: Site, player: PlayerName) -> Option<&ReceivedErrands> {
+        self.land(site).parts.inbox.rows().peek(&(self.bucket(site), player))
     }
 
     fn note(&mut self, player: PlayerName, discrepancy: Discrepancy) {

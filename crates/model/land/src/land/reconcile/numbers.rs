@@ -1,13 +1,13 @@
 //! Moves a recovered land's counters past the numbers of its lost history.
 //!
-//! The evidence is spread over all activities and histories of the world, which do not fit into memory. So each is read once, and only
+//! The evidence is spread over all activities and inboxes of the world, which do not fit into memory. So each is read once, and only
 //! the highest numbers are kept.
 
 use super::Discrepancy;
 use crate::land::Land;
 use crate::page::{LazyPage, PageError};
 use crate::parts::activities::PlayerActivity;
-use crate::parts::histories::ErrandHistory;
+use crate::parts::inbox::ReceivedErrands;
 use crate::parts::table::Row;
 use std::collections::BTreeMap;
 use world::PlayerName;
@@ -37,12 +37,12 @@ impl<F: Fn(PlayerName) -> bool> UsedNumbers<F> {
         Self { is_recovered, players: BTreeMap::new() }
     }
 
-    /// Adds a stored activity or history, and ignores any other page.
+    /// Adds a stored activity or row of the inbox, and ignores any other page.
     pub fn add_page(&mut self, key: LazyPage, page: &[u8]) -> Result<(), PageError> {
         match key {
             LazyPage::Activity(player) => self.add_activity(player, &PlayerActivity::from_page(player, page)?),
-            LazyPage::History(bucket, player) => {
-                self.add_history(player, &ErrandHistory::from_page((bucket, player), page)?);
+            LazyPage::Inbox(bucket, player) => {
+                self.add_received(player, &ReceivedErrands::from_page((bucket, player), page)?);
             }
             LazyPage::Chunk(_)
             | LazyPage::Journal(_)
@@ -55,8 +55,8 @@ impl<F: Fn(PlayerName) -> bool> UsedNumbers<F> {
 
     /// Adds the rows that `land` has in memory.
     pub(super) fn add_resident(&mut self, land: &Land) {
-        for ((_, player), history) in land.parts.histories.resident() {
-            self.add_history(*player, history);
+        for ((_, player), received) in land.parts.inbox.resident() {
+            self.add_received(*player, received);
         }
         for (player, activity) in land.parts.activities.resident() {
             self.add_activity(*player, activity);
@@ -68,10 +68,10 @@ impl<F: Fn(PlayerName) -> bool> UsedNumbers<F> {
         self.players
     }
 
-    fn add_history(&mut self, player: PlayerName, history: &ErrandHistory) {
+    fn add_received(&mut self, player: PlayerName, received: &ReceivedErrands) {
         if let Some(highest) = self.of(player) {
-            highest.errand = highest.errand.max(history.highest_number());
-            highest.change = highest.change.max(history.last_change());
+            highest.errand = highest.errand.max(received.highest_number());
+            highest.change = highest.change.max(received.last_change());
         }
     }
 

@@ -1,4 +1,4 @@
-//! Makes both ends of every payment channel agree on the last payment, so that no number is used twice.
+//! Makes both ends of every payable agree on the last payment, so that no number is used twice.
 //!
 //! Neither end keeps the amounts of past payments, so a lost payment cannot be repeated. It shows in the booked difference.
 
@@ -6,7 +6,7 @@ use super::{Discrepancy, Reconciler};
 use intershard::{Payment, Site};
 use world::{Acorns, Bucket, Millis, PlayerName};
 
-/// A channel, and the number of a payment on it.
+/// A payable, and the number of a payment on it.
 type Numbered = (Bucket, PlayerName, u64);
 
 impl Reconciler<'_, '_> {
@@ -32,7 +32,7 @@ impl Reconciler<'_, '_> {
         let is_forgotten = |(from, player, seq): &Numbered| {
             let payer = &self.lands[self.index(*from)];
             let ledger = &payer.land.parts.ledger;
-            let begun = ledger.outbox().get(&(*from, *player)).map_or(ledger.payment_floor(), |channel| channel.seq);
+            let begun = ledger.outbox().get(&(*from, *player)).map_or(ledger.payment_floor(), |payable| payable.seq);
             payer.is_recovered && begun < *seq
         };
         received.filter(is_forgotten).collect()
@@ -40,8 +40,8 @@ impl Reconciler<'_, '_> {
 
     /// The acknowledged payments that a recovered wallet lacks.
     fn forgotten_by_wallets(&self) -> Vec<Numbered> {
-        let channels = self.lands().flat_map(|land| land.parts.ledger.outbox().iter());
-        let acknowledged = channels.map(|((from, player), channel)| (*from, *player, channel.acknowledged()));
+        let payables = self.lands().flat_map(|land| land.parts.ledger.outbox().iter());
+        let acknowledged = payables.map(|((from, player), payable)| (*from, *player, payable.acknowledged()));
         let is_forgotten = |&(from, player, seq): &Numbered| {
             let (home, payment) = (Site::Home(player), Payment::new(from, player, seq, Acorns::ZERO));
             seq > 0 && self.is_recovered(home) && !self.land(home).parts.ledger.wallets().has_received(&payment)

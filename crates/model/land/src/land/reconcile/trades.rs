@@ -9,8 +9,8 @@ use crate::land::trades::{resolution_of, transfers};
 use crate::page::LazyPage;
 use crate::parts::activities::PendingErrand;
 use crate::parts::activities::trade_book::Transaction;
-use crate::parts::histories::ErrandHistory;
-use crate::parts::histories::intents::Intent;
+use crate::parts::inbox::ReceivedErrands;
+use crate::parts::inbox::intents::Intent;
 use intershard::{Asker, Chore, Errand, Mark, Report, Site, Transfer};
 use std::collections::BTreeSet;
 use world::{Acorns, ChunkId, ErrandId, Millis, Offer, Outcome, PlayerName, TradeState};
@@ -20,8 +20,8 @@ pub fn chunks_in_trades(lands: &[&Land]) -> BTreeSet<ChunkId> {
     let mut chunks = BTreeSet::new();
     let mut acceptors = BTreeSet::new();
     for land in lands {
-        for ((_, acceptor), history) in land.parts.histories.resident() {
-            for intent in history.intents() {
+        for ((_, acceptor), received) in land.parts.inbox.resident() {
+            for intent in received.intents() {
                 acceptors.insert(*acceptor);
                 if let Intent::Fields(fields) = intent {
                     chunks.extend(fields.iter().map(|transfer| transfer.field.chunk()));
@@ -47,12 +47,12 @@ pub fn chunks_in_trades(lands: &[&Land]) -> BTreeSet<ChunkId> {
 }
 
 /// The rows that [`settle_pending`](super::settle_pending) may change for the trades that are under way: the activities of both players,
-/// and the histories of the participants.
+/// and the inbox rows of the participants.
 pub fn rows_in_trades(lands: &[&Land]) -> BTreeSet<LazyPage> {
     let mut rows = BTreeSet::new();
     for land in lands {
-        for (&(_, acceptor), history) in land.parts.histories.resident() {
-            for (_, other) in history.intents().filter_map(|intent| site_and_other_player(intent, acceptor)) {
+        for (&(_, acceptor), received) in land.parts.inbox.resident() {
+            for (_, other) in received.intents().filter_map(|intent| site_and_other_player(intent, acceptor)) {
                 rows.extend([acceptor, other].map(LazyPage::Activity));
             }
         }
@@ -60,7 +60,7 @@ pub fn rows_in_trades(lands: &[&Land]) -> BTreeSet<LazyPage> {
         for (&acceptor, activity) in land.parts.activities.resident() {
             for (.., offer) in activity.book().transactions() {
                 let sites = transfers(offer).into_keys().map(Site::Chunk).chain([Site::Home(offer.id.by)]);
-                rows.extend(sites.map(|site| LazyPage::History(site.bucket(land.env.seed), acceptor)));
+                rows.extend(sites.map(|site| LazyPage::Inbox(site.bucket(land.env.seed), acceptor)));
                 rows.extend([acceptor, offer.id.by].map(LazyPage::Activity));
             }
         }
@@ -141,14 +141,14 @@ impl Reconciler<'_, '_> {
     }
 
     fn progress(&self, prepare: &Errand) -> ParticipantState {
-        let Some(history) = self.history(prepare.chore.site(), prepare.id.player) else {
+        let Some(received) = self.received(prepare.chore.site(), prepare.id.player) else {
             return ParticipantState::NotAsked;
         };
-        match history.report(prepare.id).map(|report| report.outcome) {
-            _ if history.has_intent(prepare.id.number) => ParticipantState::Prepared,
+        match received.report(prepare.id).map(|report| report.outcome) {
+            _ if received.has_intent(prepare.id.number) => ParticipantState::Prepared,
             Some(Outcome::Rejected(_)) => ParticipantState::Refused,
             Some(_) => ParticipantState::Resolved,
-            None if history.has_ended(prepare.id.number) => ParticipantState::Resolved,
+            None if received.has_ended(prepare.id.number) => ParticipantState::Resolved,
             None => ParticipantState::NotAsked,
         }
     }
@@ -172,7 +172,7 @@ impl Reconciler<'_, '_> {
             let site = Site::Chunk(transfer.field.chunk());
             // A participant refuses if the field has changed hands in another way.
             self.land(site).field(transfer.field).owner == Some(transfer.to)
-                && !self.history(site, offer.with).is_some_and(ErrandHistory::has_just_refused)
+                && !self.received(site, offer.with).is_some_and(ReceivedErrands::has_just_refused)
         };
         is_done(offer.id.by) || is_done(offer.with) || transfers(offer).into_values().flatten().any(has_moved)
     }
@@ -243,7 +243,7 @@ impl Reconciler<'_, '_> {
     fn resolve(&mut self, site: Site, prepare: ErrandId, commits: bool) -> bool {
         let bucket = self.bucket(site);
         let land = self.land_mut(site);
-        let Some(intent) = land.parts.histories.take_intent(bucket, prepare) else {
+        let Some(intent) = land.parts.inbox.take_intent(bucket, prepare) else {
             return false;
         };
         land.resolve(prepare.player, intent, commits);
@@ -254,8 +254,8 @@ impl Reconciler<'_, '_> {
         let covered: BTreeSet<ErrandId> =
             open.iter().flat_map(|open| &open.participants).map(|(prepare, _)| prepare.id).collect();
         let mut orphans = Vec::new();
-        for (&(_, player), history) in self.lands().flat_map(|land| land.parts.histories.resident()) {
-            for (number, intent) in history.numbered_intents() {
+        for (&(_, player), received) in self.lands().flat_map(|land| land.parts.inbox.resident()) {
+            for (number, intent) in received.numbered_intents() {
                 let prepare = ErrandId { player, number };
                 let Some((site, other)) = site_and_other_player(intent, player) else { continue };
                 if !covered.contains(&prepare) && (self.is_recovered(site) || self.is_recovered(Site::Home(player))) {

@@ -173,7 +173,7 @@ fn a_harvest_worth_nothing_owes_nothing() {
 }
 
 #[test]
-fn an_idle_channel_expires_and_its_successor_pays_exactly_once() {
+fn an_idle_payable_expires_and_its_successor_pays_exactly_once() {
     let ((mut source, field, from), mut home) = (farm(), land());
     let mut store = pages::Pages::new();
     home.apply(Millis(0), &name("sid"), &Command::Register);

@@ -510,16 +510,15 @@ fn a_field_is_undecided_from_its_prepare_until_its_commit() {
     let rect = |corner| Rect::new(corner, 1, 1).unwrap();
     let undecided = |fair: &Fair, by| {
         assert!(
-            !fair.land.parts().histories.intents().contains_as_of(other, by)
-                && !fair.land.parts().histories.intents().any_in_rect(rect(other), by)
+            !fair.land.parts().inbox.intents().contains_as_of(other, by)
+                && !fair.land.parts().inbox.intents().any_in_rect(rect(other), by)
         );
-        assert!(!fair.land.parts().histories.intents().any_of_player(&name("manny"), by));
-        let players =
-            ["scrat", "sid"].map(|player| fair.land.parts().histories.intents().any_of_player(&name(player), by));
-        assert_eq!(players, [fair.land.parts().histories.intents().contains_as_of(field, by); 2]);
+        assert!(!fair.land.parts().inbox.intents().any_of_player(&name("manny"), by));
+        let players = ["scrat", "sid"].map(|player| fair.land.parts().inbox.intents().any_of_player(&name(player), by));
+        assert_eq!(players, [fair.land.parts().inbox.intents().contains_as_of(field, by); 2]);
         [
-            fair.land.parts().histories.intents().contains_as_of(field, by),
-            fair.land.parts().histories.intents().any_in_rect(rect(field), by),
+            fair.land.parts().inbox.intents().contains_as_of(field, by),
+            fair.land.parts().inbox.intents().any_in_rect(rect(field), by),
         ]
     };
     fair.begin("sid", &Bargain::Accept(id));
@@ -550,7 +549,7 @@ fn after_a_partial_commit_the_rest_is_undecided_for_every_read() {
         fair.complete(&prepare);
     }
     // A read from before both prepares may see the old state.
-    assert_eq!([near, far].map(|field| fair.land.parts().histories.intents().contains_as_of(field, 10)), [false; 2]);
+    assert_eq!([near, far].map(|field| fair.land.parts().inbox.intents().contains_as_of(field, 10)), [false; 2]);
     let commit = fair
         .home
         .parts()
@@ -559,5 +558,5 @@ fn after_a_partial_commit_the_rest_is_undecided_for_every_read() {
         .find(|errand| errand.chore.chunk() == Some(near.chunk()))
         .unwrap();
     fair.run(&commit);
-    assert_eq!([near, far].map(|field| fair.land.parts().histories.intents().contains_as_of(field, 10)), [false, true]);
+    assert_eq!([near, far].map(|field| fair.land.parts().inbox.intents().contains_as_of(field, 10)), [false, true]);
 }

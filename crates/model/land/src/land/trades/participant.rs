@@ -1,7 +1,7 @@
 //! A participant in a trade's atomic commit: prepares its goods by recording an intent, and later commits or aborts that intent.
 
 use crate::land::borrows::{ActivitiesMut, FieldsMut, FieldsRef};
-use crate::parts::histories::intents::Intent;
+use crate::parts::inbox::intents::Intent;
 use intershard::{Chore, Debt, Transfer};
 use world::play::{camps, spending};
 use world::plots::Plots;
@@ -42,7 +42,7 @@ impl FieldsRef<'_> {
     /// The intent for these fields, if they are unlocked, have the expected owners, and fit the recipients' limits.
     pub(crate) fn prepare_fields(self, fields: &[Transfer]) -> Result<Intent, Rejection> {
         for &Transfer { field, from, to } in fields {
-            if self.histories.intents().contains(field) {
+            if self.inbox.intents().contains(field) {
                 return Err(Rejection::BeingTraded { field });
             }
             let plots = self.chunks.peek(field.chunk()).unwrap_or(Plots::UNTOUCHED);
@@ -52,7 +52,7 @@ impl FieldsRef<'_> {
             }
 
             let count = |which: fn(&Transfer) -> PlayerName| fields.iter().filter(|other| which(other) == to).count();
-            let has = usize::from(plots.fields_of(&to)) + self.histories.intents().incoming(&to, field.chunk());
+            let has = usize::from(plots.fields_of(&to)) + self.inbox.intents().incoming(&to, field.chunk());
             let would_have = (has + count(|other| other.to)).saturating_sub(count(|other| other.from));
             camps::check_transfer(&self.env.rules, plots, field, to, would_have)?;
         }
@@ -61,16 +61,13 @@ impl FieldsRef<'_> {
 
     /// Whether a field is locked by an unresolved intent.
     pub fn is_being_traded(self, field: FieldId) -> bool {
-        self.histories.intents().contains(field)
+        self.inbox.intents().contains(field)
     }
 
     /// Whether the chore must wait for an earlier trade to commit: the chore's giver is the recipient of an unresolved intent on the same
     /// field.
     pub fn is_ahead(self, chore: &Chore) -> bool {
-        chore
-            .transfers()
-            .iter()
-            .any(|transfer| self.histories.intents().recipient(transfer.field) == Some(transfer.from))
+        chore.transfers().iter().any(|transfer| self.inbox.intents().recipient(transfer.field) == Some(transfer.from))
     }
 }
 

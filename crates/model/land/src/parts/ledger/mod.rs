@@ -1,13 +1,13 @@
 //! Wallets, and the transactional outbox that pays acorns into them exactly once across shards.
 //!
-//! A harvest is queued on the *channel* from its field's bucket to its player. A channel has at most one payment in flight, with a rising
+//! A harvest is queued on the *payable* from its field's bucket to its player. A payable has at most one payment in flight, with a rising
 //! number; later earnings accrue and become the next payment. A payment is retransmitted until the player's shard acknowledges it
 //! ([`Ledger::settle`]), and the wallet deduplicates by the last number from each bucket ([`Ledger::receive`]). Both ends are replicated
 //! state, so messages between them may be lost, duplicated or delayed.
 //!
-//! Channels belong to their bucket and wallets to their player's, so a split moves both whole.
+//! Payables belong to their bucket and wallets to their player's, so a split moves both whole.
 //!
-//! An idle channel [expires](super::expiry), and raises the *payment floor* to its last number. New channels begin above the floor, and a
+//! An idle payable [expires](super::expiry), and raises the *payment floor* to its last number. New payables begin above the floor, and a
 //! wallet never forgets a number, so no payment is mistaken for a duplicate, nor a duplicate for a payment.
 
 pub mod outbox;
@@ -17,7 +17,7 @@ use super::expiry::Sweep;
 use crate::page::{Checkpoint, PageError, PageKey};
 use crate::totals::Totals;
 use intershard::{Debt, Payment};
-use outbox::{Channel, Outbox};
+use outbox::{Outbox, Payable};
 use primitives::part::{Cut, PageWriter, Part, Size};
 use wallets::Wallets;
 use world::progress::Tally;
@@ -140,7 +140,7 @@ impl Ledger {
         }
     }
 
-    pub fn expire_channels(&mut self, sweep: Sweep) {
+    pub fn expire_payables(&mut self, sweep: Sweep) {
         self.payment_floor = self.payment_floor.max(self.outbox.expire(sweep));
     }
 
@@ -171,12 +171,12 @@ impl Ledger {
         shift(&mut self.flows.received, &mut child.flows.received, rest);
     }
 
-    /// Counts all that a channel owes as paid, since the wallet has the later payment `seq`.
+    /// Counts all that a payable owes as paid, since the wallet has the later payment `seq`.
     pub fn settle_through(&mut self, debt: Debt, seq: u64) {
-        while let Some(channel) = self.outbox.get(&debt).filter(|channel| channel.is_sending()) {
-            self.settle(debt, channel.seq);
+        while let Some(payable) = self.outbox.get(&debt).filter(|payable| payable.is_sending()) {
+            self.settle(debt, payable.seq);
         }
-        self.outbox.insert(debt, Channel::idle(seq));
+        self.outbox.insert(debt, Payable::idle(seq));
     }
 
     /// Books acorns whose origin a recovery has lost.

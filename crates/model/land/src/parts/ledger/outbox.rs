@@ -1,4 +1,4 @@
-//! The sending side of payments: one channel from each bucket to each player.
+//! The sending side of payments: one payable from each bucket to each player.
 
 use crate::page::{PageFault, PageKey};
 use crate::parts::expiry::{IdleDays, Sweep};
@@ -13,12 +13,13 @@ use world::{Acorns, Bucket, PlayerName};
 
 /// One bucket's debt to one player.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
-pub struct Channel {
+#[serde(rename = "Channel")]
+pub struct Payable {
     /// The number of the payment in flight, or of the last one.
     pub seq: u64,
     pub in_flight: Acorns,
     pub accruing: Acorns,
-    /// The tallies in flight and accruing, unless both are empty. Boxed, because nearly all channels are idle.
+    /// The tallies in flight and accruing, unless both are empty. Boxed, because nearly all payables are idle.
     #[serde(default)]
     tallies: Option<Box<(Tally, Tally)>>,
     #[serde(default)]
@@ -28,10 +29,10 @@ pub struct Channel {
     skips_numbers: bool,
 }
 
-primitives::serialize_trailing!(Channel as "Channel" { seq, in_flight, accruing; tallies, idle, skips_numbers });
+primitives::serialize_trailing!(Payable as "Channel" { seq, in_flight, accruing; tallies, idle, skips_numbers });
 
-impl Channel {
-    /// A channel whose payments up to `seq` are acknowledged.
+impl Payable {
+    /// A payable whose payments up to `seq` are acknowledged.
     pub fn idle(seq: u64) -> Self {
         Self { seq, ..Self::default() }
     }
@@ -63,7 +64,7 @@ impl Channel {
         if self.skips_numbers { 0 } else { self.seq - u64::from(self.is_sending()) }
     }
 
-    /// The lost camps that the channel has yet to report.
+    /// The lost camps that the payable has yet to report.
     pub fn camps_lost(&self) -> usize {
         let (in_flight, accruing) = self.tallies();
         usize::from(in_flight.camps_lost()) + usize::from(accruing.camps_lost())
@@ -74,9 +75,9 @@ impl Channel {
     }
 }
 
-pub type Outbox = Table<Channel>;
+pub type Outbox = Table<Payable>;
 
-/// The channels with a payment in flight, and what they owe.
+/// The payables with a payment in flight, and what they owe.
 #[derive(Clone, Debug, Default)]
 pub struct Unsettled {
     by_player: BTreeSet<(PlayerName, Bucket)>,
@@ -84,7 +85,7 @@ pub struct Unsettled {
     accruing: Acorns,
 }
 
-impl Row for Channel {
+impl Row for Payable {
     type Key = Debt;
     type Index = Unsettled;
 
@@ -105,64 +106,64 @@ impl Row for Channel {
     }
 }
 
-impl Index<Channel> for Unsettled {
-    fn add(&mut self, &(from, player): &Debt, channel: &Channel) {
-        if channel.is_sending() {
+impl Index<Payable> for Unsettled {
+    fn add(&mut self, &(from, player): &Debt, payable: &Payable) {
+        if payable.is_sending() {
             self.by_player.insert((player, from));
-            self.in_flight = self.in_flight.plus(channel.in_flight);
-            self.accruing = self.accruing.plus(channel.accruing);
+            self.in_flight = self.in_flight.plus(payable.in_flight);
+            self.accruing = self.accruing.plus(payable.accruing);
         }
     }
 
-    fn remove(&mut self, &(from, player): &Debt, channel: &Channel) {
-        if channel.is_sending() {
+    fn remove(&mut self, &(from, player): &Debt, payable: &Payable) {
+        if payable.is_sending() {
             self.by_player.remove(&(player, from));
-            self.in_flight = self.in_flight.minus(channel.in_flight);
-            self.accruing = self.accruing.minus(channel.accruing);
+            self.in_flight = self.in_flight.minus(payable.in_flight);
+            self.accruing = self.accruing.minus(payable.accruing);
         }
     }
 }
 
 impl Outbox {
-    /// A new channel numbers its payments from above `floor`.
+    /// A new payable numbers its payments from above `floor`.
     pub(super) fn earn(&mut self, debt: Debt, amount: Acorns, tally: Tally, floor: u64) {
-        self.update(debt, |channel| {
-            if channel.is_sending() {
-                let (in_flight, mut accruing) = channel.tallies();
+        self.update(debt, |payable| {
+            if payable.is_sending() {
+                let (in_flight, mut accruing) = payable.tallies();
                 accruing.add(tally);
-                channel.tallies = Channel::boxed((in_flight, accruing));
-                channel.accruing = channel.accruing.plus(amount);
+                payable.tallies = Payable::boxed((in_flight, accruing));
+                payable.accruing = payable.accruing.plus(amount);
             } else {
-                channel.skips_numbers = channel.seq == 0 && floor > 0;
-                channel.seq = 1 + if channel.skips_numbers { floor } else { channel.seq };
-                channel.idle = IdleDays::default();
-                channel.in_flight = amount;
-                channel.tallies = Channel::boxed((tally, Tally::NONE));
+                payable.skips_numbers = payable.seq == 0 && floor > 0;
+                payable.seq = 1 + if payable.skips_numbers { floor } else { payable.seq };
+                payable.idle = IdleDays::default();
+                payable.in_flight = amount;
+                payable.tallies = Payable::boxed((tally, Tally::NONE));
             }
         });
     }
 
     /// Applies the acknowledgement of payment `seq`. Returns its amount, or `None` for a duplicate.
     pub(super) fn settle(&mut self, debt: Debt, seq: u64) -> Option<Acorns> {
-        let settled = self.get(&debt).filter(|channel| channel.seq == seq && channel.is_sending())?.in_flight;
-        self.update(debt, |channel| {
-            channel.in_flight = std::mem::take(&mut channel.accruing);
-            channel.tallies = Channel::boxed((channel.tallies().1, Tally::NONE));
-            channel.seq += u64::from(channel.is_sending());
-            channel.skips_numbers = false;
+        let settled = self.get(&debt).filter(|payable| payable.seq == seq && payable.is_sending())?.in_flight;
+        self.update(debt, |payable| {
+            payable.in_flight = std::mem::take(&mut payable.accruing);
+            payable.tallies = Payable::boxed((payable.tallies().1, Tally::NONE));
+            payable.seq += u64::from(payable.is_sending());
+            payable.skips_numbers = false;
         });
         Some(settled)
     }
 
-    /// Ages the idle channels. Returns the highest payment number of those that have expired.
+    /// Ages the idle payables. Returns the highest payment number of those that have expired.
     pub(super) fn expire(&mut self, sweep: Sweep) -> u64 {
-        let due = self.iter().filter(|((from, _), channel)| sweep.reaches(from.0) && !channel.is_sending());
-        let due: Vec<_> = due.map(|(debt, channel)| (*debt, channel.seq, channel.idle.next())).collect();
+        let due = self.iter().filter(|((from, _), payable)| sweep.reaches(from.0) && !payable.is_sending());
+        let due: Vec<_> = due.map(|(debt, payable)| (*debt, payable.seq, payable.idle.next())).collect();
 
         let mut highest = 0;
         for (debt, seq, idle) in due {
             if let Some(idle) = idle {
-                self.update(debt, |channel| channel.idle = idle);
+                self.update(debt, |payable| payable.idle = idle);
             } else {
                 self.remove(debt);
                 highest = highest.max(seq);
@@ -179,7 +180,7 @@ impl Outbox {
         self.index().accruing
     }
 
-    /// The payments in flight on the channels that follow `after`, or on all channels.
+    /// The payments in flight for the debts that follow `after`, or for all.
     pub fn payments(&self, after: Option<Debt>) -> impl Iterator<Item = Payment> {
         let from = after.map_or(Bound::Unbounded, |(from, player)| Bound::Excluded((player, from)));
         let unsettled = self.index().by_player.range((from, Bound::Unbounded));
@@ -190,7 +191,7 @@ impl Outbox {
     pub fn dues(&self, player: PlayerName) -> impl Iterator<Item = Due> {
         let unsettled = self.index().by_player.range((player, Bucket(0))..=(player, Bucket(u16::MAX)));
         unsettled.filter_map(|&(player, from)| {
-            let Channel { seq, in_flight, accruing, .. } = *self.get(&(from, player))?;
+            let Payable { seq, in_flight, accruing, .. } = *self.get(&(from, player))?;
             Some(Due { from, seq, in_flight, accruing })
         })
     }

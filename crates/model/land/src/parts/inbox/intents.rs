@@ -1,6 +1,6 @@
 //! Intents: goods that are prepared for a trade whose outcome this shard does not know yet. Commands and strong reads must wait for them.
 //!
-//! Intents are stored in the errand histories. The index by field and by trade is derived from those, and rebuilt on recovery.
+//! Intents are stored in the rows of the inbox. The index by field and by trade is derived from those, and rebuilt on recovery.
 
 use intershard::Transfer;
 use primitives::part::Cut;

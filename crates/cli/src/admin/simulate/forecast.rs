@@ -20,7 +20,7 @@ pub struct Context {
 }
 
 #[derive(Serialize)]
-pub struct Report {
+pub struct Forecast {
     outcome: &'static str,
     /// The region and the zone of each new node.
     added: BTreeMap<String, String>,
@@ -77,7 +77,7 @@ fn numbers(shards: &[ShardId]) -> Vec<u32> {
     shards.iter().map(|shard| shard.0).collect()
 }
 
-impl Report {
+impl Forecast {
     pub fn new(scenario: &Scenario, rehearsal: &Rehearsal, context: &Context) -> Self {
         let Rehearsal { stopped, work, .. } = rehearsal;
         let fields = work.fields.values().sum();
@@ -152,7 +152,7 @@ fn notes(scenario: &Scenario, rehearsal: &Rehearsal, context: &Context) -> Vec<S
     notes
 }
 
-impl fmt::Display for Report {
+impl fmt::Display for Forecast {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut places: BTreeMap<&str, u64> = BTreeMap::new();
         self.added.values().for_each(|place| *places.entry(place).or_default() += 1);
@@ -179,7 +179,7 @@ impl fmt::Display for Report {
     }
 }
 
-impl Report {
+impl Forecast {
     fn write_stops(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Stopped { shards, fields, without_copy, directory } = &self.stopped;
         if shards.is_empty() {

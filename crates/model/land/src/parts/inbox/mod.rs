@@ -1,4 +1,4 @@
-//! The errands that ran here: their reports, for retransmissions, and their unresolved intents.
+//! The inbox: the errands that ran here, with their reports, for retransmissions, and their unresolved intents.
 
 pub mod intents;
 
@@ -14,20 +14,20 @@ use std::collections::BTreeMap;
 use world::{Acorns, Bucket, ErrandId, Outcome, PlayerName};
 
 /// The bucket in which errands ran, and the player who sent them.
-pub type HistoryKey = (Bucket, PlayerName);
+pub type InboxKey = (Bucket, PlayerName);
 
 #[derive(Clone, Debug, Default)]
-pub struct Histories {
-    table: PagedTable<ErrandHistory>,
+pub struct Inbox {
+    table: PagedTable<ReceivedErrands>,
     intents: IntentIndex,
 }
 
-impl Histories {
-    pub fn get(&self, key: &HistoryKey) -> Option<&ErrandHistory> {
+impl Inbox {
+    pub fn get(&self, key: &InboxKey) -> Option<&ReceivedErrands> {
         self.table.get(key)
     }
 
-    pub fn resident(&self) -> impl Iterator<Item = (&HistoryKey, &ErrandHistory)> {
+    pub fn resident(&self) -> impl Iterator<Item = (&InboxKey, &ReceivedErrands)> {
         self.table.resident()
     }
 
@@ -37,26 +37,26 @@ impl Histories {
 
     /// Whether no intent is unresolved.
     pub fn is_settled(&self) -> bool {
-        self.intents.is_empty() && self.resident().all(|(_, history)| history.intents.is_empty())
+        self.intents.is_empty() && self.resident().all(|(_, received)| received.intents.is_empty())
     }
 
     /// The acorns in escrow for all intents.
     pub fn escrowed(&self) -> Acorns {
-        self.resident().flat_map(|(_, history)| history.intents()).map(Intent::acorns).sum()
+        self.resident().flat_map(|(_, received)| received.intents()).map(Intent::acorns).sum()
     }
 
     /// Records the report of an errand that ran in `bucket`.
     pub fn record(&mut self, bucket: Bucket, report: &Report, floor: u64) {
-        self.table.update((bucket, report.id.player), |history| history.record(report, floor));
+        self.table.update((bucket, report.id.player), |received| received.record(report, floor));
     }
 
-    /// Drops a history that holds nothing but rejections. Any other report is a recovery's evidence that an errand has taken effect.
+    /// Drops a row that holds nothing but rejections. Any other report is a recovery's evidence that an errand has taken effect.
     ///
     /// The bucket may belong to another shard, so the row need not be loaded unless it exists here.
-    pub fn forget_rejected(&mut self, key: HistoryKey) {
-        let is_rejected = |history: &ErrandHistory| {
-            history.intents.is_empty()
-                && history.reports.iter().all(|(_, outcome, _)| matches!(outcome, Outcome::Rejected(_)))
+    pub fn forget_rejected(&mut self, key: InboxKey) {
+        let is_rejected = |received: &ReceivedErrands| {
+            received.intents.is_empty()
+                && received.reports.iter().all(|(_, outcome, _)| matches!(outcome, Outcome::Rejected(_)))
         };
         if self.table.peek(&key).is_some_and(is_rejected) {
             self.table.remove(key);
@@ -66,14 +66,14 @@ impl Histories {
     /// Records the intent that the errand `prepare` has made at log position `since`.
     pub fn add_intent(&mut self, bucket: Bucket, prepare: ErrandId, intent: Intent, since: u64) {
         self.intents.add(&intent, prepare.player, since);
-        self.table.update((bucket, prepare.player), |history| history.intents.insert(prepare.number, intent));
+        self.table.update((bucket, prepare.player), |received| received.intents.insert(prepare.number, intent));
     }
 
     /// Removes the intent of `prepare`, which the caller commits or aborts.
     pub fn take_intent(&mut self, bucket: Bucket, prepare: ErrandId) -> Option<Intent> {
         let key = (bucket, prepare.player);
         self.intents.remove(self.table.get(&key)?.intents.get(&prepare.number)?);
-        self.table.update(key, |history| remove_and_shrink(&mut history.intents, &prepare.number))
+        self.table.update(key, |received| remove_and_shrink(&mut received.intents, &prepare.number))
     }
 
     /// See [`IntentIndex::expose`].
@@ -82,24 +82,24 @@ impl Histories {
     }
 }
 
-impl Paged for Histories {
-    type Row = ErrandHistory;
+impl Paged for Inbox {
+    type Row = ReceivedErrands;
 
-    fn rows(&self) -> &PagedTable<ErrandHistory> {
+    fn rows(&self) -> &PagedTable<ReceivedErrands> {
         &self.table
     }
 
-    fn rows_mut(&mut self) -> &mut PagedTable<ErrandHistory> {
+    fn rows_mut(&mut self) -> &mut PagedTable<ReceivedErrands> {
         &mut self.table
     }
 }
 
-impl Part<PageKey> for Histories {
+impl Part<PageKey> for Inbox {
     fn restore(checkpoint: &Checkpoint<'_>) -> Result<Self, PageError> {
-        let table = PagedTable::<ErrandHistory>::restore(checkpoint)?;
+        let table = PagedTable::<ReceivedErrands>::restore(checkpoint)?;
         let mut intents = IntentIndex::default();
-        for ((_, player), history) in table.resident() {
-            history.intents().for_each(|intent| intents.add(intent, *player, 0));
+        for ((_, player), received) in table.resident() {
+            received.intents().for_each(|intent| intents.add(intent, *player, 0));
         }
         Ok(Self { table, intents })
     }
@@ -124,7 +124,8 @@ impl Part<PageKey> for Histories {
 
 /// The errands that ran in one bucket for one player: the page of [`PageKey::Ran`](crate::PageKey::Ran).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ErrandHistory {
+#[serde(rename = "ErrandHistory")]
+pub struct ReceivedErrands {
     /// Errands below this number have ended, and are never run again.
     floor: u64,
     /// The reports of later errands, sorted by number. There is nearly always just one, kept until the player's next errand here, and a map
@@ -137,7 +138,7 @@ pub struct ErrandHistory {
     versions: BTreeMap<u64, Versions>,
 }
 
-impl ErrandHistory {
+impl ReceivedErrands {
     pub fn intents(&self) -> impl Iterator<Item = &Intent> {
         self.intents.values()
     }
@@ -198,8 +199,8 @@ impl ErrandHistory {
     }
 }
 
-impl Row for ErrandHistory {
-    type Key = HistoryKey;
+impl Row for ReceivedErrands {
+    type Key = InboxKey;
     type Index = ();
 
     fn page_key((bucket, player): Self::Key) -> PageKey {
@@ -217,11 +218,11 @@ impl Row for ErrandHistory {
     }
 }
 
-impl PagedRow for ErrandHistory {
-    const TAG: u8 = PageKey::HISTORY_TAG;
+impl PagedRow for ReceivedErrands {
+    const TAG: u8 = PageKey::INBOX_TAG;
 
     fn lazy_page((bucket, player): Self::Key) -> LazyPage {
-        LazyPage::History(bucket, player)
+        LazyPage::Inbox(bucket, player)
     }
 
     fn is_idle(&self) -> bool {
