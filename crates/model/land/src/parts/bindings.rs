@@ -1,7 +1,6 @@
 //! First-wins records of whom a name, an external identity or, below feature level 4, an idempotency key belongs to.
 
-use super::table::{Index, Row, Table};
-use crate::page::PageKey;
+use super::table::{Index, Row, Table, keyed_by};
 use actions::{Binding, BindingId};
 use std::collections::BTreeSet;
 use world::Millis;
@@ -24,13 +23,7 @@ impl Row for StoredBinding {
     type Key = BindingId;
     type Index = Expiring;
 
-    fn page_key(id: Self::Key) -> PageKey {
-        PageKey::Binding(id)
-    }
-
-    fn key_of(page: PageKey) -> Option<Self::Key> {
-        if let PageKey::Binding(id) = page { Some(id) } else { None }
-    }
+    keyed_by!(Binding(id));
 
     fn extra_bytes(&self) -> usize {
         0

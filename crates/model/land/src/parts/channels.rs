@@ -1,7 +1,7 @@
 //! The lines of [channels](world::channel). Each channel has a page of its own, and nothing of it stays in memory while it is not used.
 
 use super::paged_table::{PagedRow, PagedTable};
-use super::table::Row;
+use super::table::{Row, keyed_by};
 use crate::page::{LazyPage, PageFault, PageKey};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, VecDeque};
@@ -174,13 +174,7 @@ impl Row for ChannelRow {
     type Key = ChannelId;
     type Index = ();
 
-    fn page_key(id: Self::Key) -> PageKey {
-        PageKey::Lines(id)
-    }
-
-    fn key_of(page: PageKey) -> Option<Self::Key> {
-        if let PageKey::Lines(id) = page { Some(id) } else { None }
-    }
+    keyed_by!(Lines(id));
 
     fn check(&self) -> Result<(), PageFault> {
         let numbers = std::iter::once(self.dropped).chain(self.entries.iter().map(|entry| entry.stamp.number));

@@ -3,7 +3,7 @@
 //! A removal leaves a tombstone, so that versions only grow and copies of a document converge in any order.
 
 use super::paged_table::{PagedRow, PagedTable};
-use super::table::Row;
+use super::table::{Row, keyed_by};
 use crate::page::{LazyPage, PageError, PageFault, PageKey};
 use serde::{Deserialize, Serialize};
 use world::rules::logic::{Collection, GameLogic};
@@ -73,13 +73,7 @@ impl Row for DocumentSet {
     type Key = PlayerName;
     type Index = ();
 
-    fn page_key(player: Self::Key) -> PageKey {
-        PageKey::Documents(player)
-    }
-
-    fn key_of(page: PageKey) -> Option<Self::Key> {
-        if let PageKey::Documents(player) = page { Some(player) } else { None }
-    }
+    keyed_by!(Documents(player));
 
     fn check(&self) -> Result<(), PageFault> {
         self.check_in(None)

@@ -1,7 +1,6 @@
 //! Players' logins and progress.
 
-use super::table::{Row, Table};
-use crate::page::PageKey;
+use super::table::{Row, Table, keyed_by};
 use actions::{BindingId, Link};
 use serde::{Deserialize, Serialize};
 use world::{PlayerName, Progress};
@@ -39,13 +38,7 @@ impl Row for Profile {
     type Key = PlayerName;
     type Index = ();
 
-    fn page_key(player: Self::Key) -> PageKey {
-        PageKey::Profile(player)
-    }
-
-    fn key_of(page: PageKey) -> Option<Self::Key> {
-        if let PageKey::Profile(player) = page { Some(player) } else { None }
-    }
+    keyed_by!(Profile(player));
 
     fn extra_bytes(&self) -> usize {
         let links: usize = self.links.iter().map(|link| size_of::<Link>() + link.provider.len()).sum();

@@ -1,7 +1,7 @@
 //! The documents under keys. Each has a page of its own, and only the hashes of those that exist stay in memory, for lists.
 
 use super::paged_table::{FORMAT_BYTES, Paged, PagedRow, PagedTable};
-use super::table::Row;
+use super::table::{Row, keyed_by};
 use crate::page::{self, Checkpoint, LazyPage, PageError, PageFault, PageKey};
 use primitives::part::{Cut, PageWriter, Part, Size, btree_bytes};
 use serde::{Deserialize, Serialize};
@@ -23,13 +23,7 @@ impl Row for SharedRow {
     type Key = SharedId;
     type Index = ();
 
-    fn page_key(id: Self::Key) -> PageKey {
-        PageKey::Shared(id)
-    }
-
-    fn key_of(page: PageKey) -> Option<Self::Key> {
-        if let PageKey::Shared(id) = page { Some(id) } else { None }
-    }
+    keyed_by!(Shared(id));
 
     fn check(&self) -> Result<(), PageFault> {
         let is_valid =

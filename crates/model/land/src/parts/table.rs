@@ -39,6 +39,22 @@ pub trait Row: Serialize + DeserializeOwned {
     }
 }
 
+/// Implements [`Row::page_key`] and its inverse from the variant of [`PageKey`], so that they cannot disagree.
+macro_rules! keyed_by {
+    ($variant:ident($key:ident)) => { keyed_by!($key => $variant($key)); };
+    ($variant:ident $fields:tt) => { keyed_by!($fields => $variant $fields); };
+    ($key:tt => $variant:ident $fields:tt) => {
+        fn page_key($key: Self::Key) -> $crate::PageKey {
+            $crate::PageKey::$variant $fields
+        }
+
+        fn key_of(page: $crate::PageKey) -> Option<Self::Key> {
+            if let $crate::PageKey::$variant $fields = page { Some($key) } else { None }
+        }
+    };
+}
+pub(super) use keyed_by;
+
 /// A secondary index or a sum. A row is removed from it before each change, and added again afterwards.
 pub trait Index<R: Row>: Default {
     fn add(&mut self, key: &R::Key, row: &R);

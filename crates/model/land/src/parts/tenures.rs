@@ -5,8 +5,7 @@
 //!
 //! Invariant: in a world whose land lapses, each owner in each chunk has a tenure. In any other world there are none.
 
-use super::table::{Index, Row, Table};
-use crate::page::PageKey;
+use super::table::{Index, Row, Table, keyed_by};
 use primitives::part::btree_bytes;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -28,13 +27,7 @@ impl Row for Tenure {
     type Key = Tenant;
     type Index = ByAge;
 
-    fn page_key((chunk, player): Self::Key) -> PageKey {
-        PageKey::Tenure(chunk, player)
-    }
-
-    fn key_of(page: PageKey) -> Option<Self::Key> {
-        if let PageKey::Tenure(chunk, player) = page { Some((chunk, player)) } else { None }
-    }
+    keyed_by!(Tenure(chunk, player));
 
     fn extra_bytes(&self) -> usize {
         btree_bytes::<(u64, Tenant)>(1)

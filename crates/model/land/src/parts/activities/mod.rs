@@ -12,7 +12,7 @@ mod trades;
 
 use super::paged_table::{PagedRow, PagedTable};
 use super::remove_and_shrink;
-use super::table::{Index, Row};
+use super::table::{Index, Row, keyed_by};
 use crate::page::{LazyPage, PageFault, PageKey};
 use actions::ActionRequest;
 use intershard::{Asker, Chore, Errand};
@@ -176,13 +176,7 @@ impl Row for PlayerActivity {
     type Key = PlayerName;
     type Index = WithPending;
 
-    fn page_key(player: Self::Key) -> PageKey {
-        PageKey::Affairs(player)
-    }
-
-    fn key_of(page: PageKey) -> Option<Self::Key> {
-        if let PageKey::Affairs(player) = page { Some(player) } else { None }
-    }
+    keyed_by!(Affairs(player));
 
     fn check(&self) -> Result<(), PageFault> {
         if self.escrowed().is_some() { Ok(()) } else { Err(PageFault::Invalid("inconsistent errand numbers")) }

@@ -4,7 +4,7 @@ pub mod intents;
 
 use super::paged_table::{Paged, PagedRow, PagedTable};
 use super::remove_and_shrink;
-use super::table::Row;
+use super::table::{Row, keyed_by};
 use crate::page::{Checkpoint, LazyPage, PageError, PageKey};
 use intents::{Intent, IntentIndex};
 use intershard::{Report, Versions};
@@ -203,13 +203,7 @@ impl Row for ReceivedErrands {
     type Key = InboxKey;
     type Index = ();
 
-    fn page_key((bucket, player): Self::Key) -> PageKey {
-        PageKey::Ran(bucket, player)
-    }
-
-    fn key_of(page: PageKey) -> Option<Self::Key> {
-        if let PageKey::Ran(bucket, player) = page { Some((bucket, player)) } else { None }
-    }
+    keyed_by!(Ran(bucket, player));
 
     fn extra_bytes(&self) -> usize {
         self.reports.capacity() * size_of::<(u64, Outcome, Acorns)>()

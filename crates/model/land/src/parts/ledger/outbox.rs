@@ -1,8 +1,8 @@
 //! The sending side of payments: one payable from each bucket to each player.
 
-use crate::page::{PageFault, PageKey};
+use crate::page::PageFault;
 use crate::parts::expiry::{IdleDays, Sweep};
-use crate::parts::table::{Index, Row, Table};
+use crate::parts::table::{Index, Row, Table, keyed_by};
 use intershard::{Debt, Due, Payment};
 use primitives::part::btree_bytes;
 use serde::Deserialize;
@@ -89,13 +89,7 @@ impl Row for Payable {
     type Key = Debt;
     type Index = Unsettled;
 
-    fn page_key((from, player): Self::Key) -> PageKey {
-        PageKey::Channel(from, player)
-    }
-
-    fn key_of(page: PageKey) -> Option<Self::Key> {
-        if let PageKey::Channel(from, player) = page { Some((from, player)) } else { None }
-    }
+    keyed_by!(Channel(from, player));
 
     fn check(&self) -> Result<(), PageFault> {
         if self.seq > 0 && !self.is_stuck() { Ok(()) } else { Err(PageFault::Invalid("acorns outside any payment")) }

@@ -1,7 +1,7 @@
 //! The receiving side of payments.
 
-use crate::page::{PageFault, PageKey};
-use crate::parts::table::{Index, Row, Table};
+use crate::page::PageFault;
+use crate::parts::table::{Index, Row, Table, keyed_by};
 use intershard::{Due, Payment};
 use serde::{Deserialize, Serialize};
 use std::cmp::Ordering;
@@ -60,13 +60,7 @@ impl Row for Wallet {
     type Key = PlayerName;
     type Index = Sums;
 
-    fn page_key(player: Self::Key) -> PageKey {
-        PageKey::Player(player)
-    }
-
-    fn key_of(page: PageKey) -> Option<Self::Key> {
-        if let PageKey::Player(player) = page { Some(player) } else { None }
-    }
+    keyed_by!(Player(player));
 
     fn check(&self) -> Result<(), PageFault> {
         if self.is_sorted() { Ok(()) } else { Err(PageFault::Invalid("payments out of order")) }
