@@ -13,7 +13,7 @@ mod tests;
 pub use envelope::{ActionCall, ClientId, Envelope, RequestNo, Ticket};
 pub use handshake::{Greeting, Hello, Welcome};
 pub(crate) use query::weight_of;
-pub use query::{MAX_FIELDS, Query, Reply};
+pub use query::{MAX_FIELDS, Query, Reply, Scope};
 pub use report::{NodeFigures, NodeReport, ReplicaReport};
 
 use crate::HomesReport;

@@ -5,7 +5,7 @@
 
 use crate::accounts::{FirstLogin, TokenAsk};
 use crate::backup::{BackupAnswer, BackupAsk};
-use crate::client::{AnswerBody, Change, Query, Refusal, Reply, RequestBody};
+use crate::client::{AnswerBody, Change, Refusal, Reply, RequestBody};
 use crate::controls::ControlAsk;
 use crate::directory::{DirectoryAnswer, DirectoryAsk, PlacementReport};
 use crate::gateways::GatewaysAnswer;
@@ -144,25 +144,6 @@ impl TokenAsk {
             Self::Login { first: Some(FirstLogin::RegisterIn { .. }), .. } => FeatureLevel::FIFTH,
             Self::Unlink { .. } => FeatureLevel::FOURTH,
             Self::Login { .. } | Self::Renew | Self::SignOut { .. } => FeatureLevel::THIRD,
-        }
-    }
-}
-
-impl Query {
-    /// The feature level with which this was introduced.
-    pub fn since(&self) -> FeatureLevel {
-        match self {
-            Self::Field(_)
-            | Self::Fields(_)
-            | Self::View(_)
-            | Self::Player(_)
-            | Self::Holdings(_)
-            | Self::Estate(_)
-            | Self::Census(_)
-            | Self::Changes { .. } => FeatureLevel::FIRST,
-            Self::Record(query) => query.declaration().since,
-            Self::Account(_) | Self::Cheers(_) => FeatureLevel::THIRD,
-            Self::Trades(_) | Self::Dues(_) | Self::Purse(..) => FeatureLevel::SECOND,
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use super::{Game, Outcome};
 use primitives::{Cheer, ChunkId, FieldId, Rect};
+use wire::client::Scope;
 use wire::{CheerCounts, Query};
 
 /// Finds the cheers for a rectangle in the node's outbox.
@@ -30,20 +31,11 @@ enum Covered<'a> {
 
 impl<'a> Covered<'a> {
     fn by(query: &'a Query) -> Self {
-        match query {
-            Query::Field(field) => Self::Fields(std::slice::from_ref(field)),
-            Query::Fields(fields) => Self::Fields(fields),
-            Query::View(rect) | Query::Cheers(rect) => Self::Rect(*rect),
-            Query::Changes { .. }
-            | Query::Player(_)
-            | Query::Purse(..)
-            | Query::Holdings(_)
-            | Query::Dues(_)
-            | Query::Estate(_)
-            | Query::Census(_)
-            | Query::Trades(_)
-            | Query::Record(_)
-            | Query::Account(_) => Self::Fields(&[]),
+        match query.scope() {
+            Scope::Fields(fields) => Self::Fields(fields),
+            // A cheer changes no field's version, so a watch does not report it.
+            Scope::Rect(rect) if !matches!(query, Query::Changes { .. }) => Self::Rect(rect),
+            Scope::Rect(_) | Scope::Record(_) | Scope::Block(_) | Scope::Indexes => Self::Fields(&[]),
         }
     }
 }

@@ -5,72 +5,45 @@ use land::LazyPage;
 use paxos::Slot;
 use primitives::{AccessList, Bucket, ChunkId, FieldId, Millis, PlayerName, WorldSeed};
 use std::collections::BTreeSet;
+use wire::client::Scope;
 use wire::records::{RecordQuery, RecordReply};
 use wire::{Holdings, Query, Reply};
 use world::document::Selection;
-use world::{Document, Holder, PlayerPage, Target, Zoom};
+use world::{Document, Holder};
 
 /// Whether a shard that `holds` these buckets can answer `query`. For a rectangle or a player's land, each shard answers for its part.
 pub fn is_local(query: &Query, seed: WorldSeed, holds: impl Fn(Bucket) -> bool) -> bool {
-    let holds_field = |field: &FieldId| holds(Bucket::of_chunk(seed, field.chunk()));
-    match query {
-        Query::Field(field) => holds_field(field),
-        Query::Fields(fields) => fields.chunk_by(|a, b| a.chunk() == b.chunk()).all(|run| holds_field(&run[0])),
-        Query::Player(player) | Query::Purse(player, _) | Query::Trades(player) | Query::Account(player) => {
-            holds(Bucket::of_player(seed, player))
-        }
-        Query::Record(query) => holds(query.bucket(seed)),
-        Query::View(_)
-        | Query::Changes { .. }
-        | Query::Holdings(_)
-        | Query::Dues(_)
-        | Query::Estate(_)
-        | Query::Cheers(_)
-        | Query::Census(_) => true,
+    match query.scope() {
+        Scope::Fields(fields) => chunks_of(fields).all(|chunk| holds(Bucket::of_chunk(seed, chunk))),
+        Scope::Record(target) => holds(target.bucket(seed)),
+        Scope::Rect(_) | Scope::Block(_) | Scope::Indexes => true,
     }
 }
 
 /// The number of chunks that answering `query` scans.
 pub(crate) fn scanned_chunks(query: &Query) -> usize {
-    match query {
-        Query::View(rect) | Query::Cheers(rect) | Query::Changes { rect, .. } => rect.chunks().count(),
-        Query::Census(block) if block.zoom() < Zoom::CHUNKS => block.chunks().count(),
-        Query::Field(_)
-        | Query::Fields(_)
-        | Query::Player(_)
-        | Query::Purse(..)
-        | Query::Holdings(_)
-        | Query::Dues(_)
-        | Query::Estate(_)
-        | Query::Trades(_)
-        | Query::Account(_)
-        | Query::Record(_)
-        | Query::Census(_) => 0,
+    match query.scope() {
+        Scope::Rect(rect) => rect.chunks().count(),
+        Scope::Block(block) => block.chunks().count(),
+        Scope::Fields(_) | Scope::Record(_) | Scope::Indexes => 0,
     }
+}
+
+/// The chunk of each run of `fields`.
+fn chunks_of(fields: &[FieldId]) -> impl Iterator<Item = ChunkId> {
+    fields.chunk_by(|a, b| a.chunk() == b.chunk()).map(|run| run[0].chunk())
 }
 
 impl Game {
     /// The pages to load before `query` is answered. For [`Query::Changes`], `changed` lists the fields, if they are known.
     pub(crate) fn missing_for(&self, query: &Query, changed: Option<&BTreeSet<FieldId>>) -> BTreeSet<LazyPage> {
-        match query {
-            Query::Field(field) => self.missing([field.chunk()].into_iter()),
-            Query::Fields(fields) => {
-                self.missing(fields.chunk_by(|a, b| a.chunk() == b.chunk()).map(|run| run[0].chunk()))
-            }
-            Query::View(rect) | Query::Cheers(rect) | Query::Changes { rect, .. } => match changed {
-                Some(fields) => self.missing(fields.iter().map(|field| field.chunk())),
-                None => self.missing(rect.chunks()),
-            },
-            Query::Census(block) if block.zoom() < Zoom::CHUNKS => self.missing(block.chunks()),
-            Query::Trades(player) => self.missing_at(Target::Player(*player, &[PlayerPage::Activity])),
-            Query::Record(query) => self.missing_at(query.declaration().target),
-            Query::Player(_)
-            | Query::Purse(..)
-            | Query::Holdings(_)
-            | Query::Dues(_)
-            | Query::Estate(_)
-            | Query::Census(_)
-            | Query::Account(_) => BTreeSet::new(),
+        match (query.scope(), changed) {
+            (Scope::Fields(fields), _) => self.missing(chunks_of(fields)),
+            (Scope::Record(target), _) => self.missing_at(target),
+            (Scope::Rect(_), Some(fields)) => self.missing(fields.iter().map(|field| field.chunk())),
+            (Scope::Rect(rect), None) => self.missing(rect.chunks()),
+            (Scope::Block(block), _) => self.missing(block.chunks()),
+            (Scope::Indexes, _) => BTreeSet::new(),
         }
     }
 

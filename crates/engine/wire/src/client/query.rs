@@ -1,15 +1,15 @@
 //! Queries to a shard, and their replies.
 
 use crate::field_rows::Rows;
-use crate::records::{RecordQuery, RecordReply};
+use crate::records::{RecordDeclaration, RecordQuery, RecordReply};
 use crate::{Holdings, field_rows};
 use intershard::Due;
 use paxos::Slot;
 use serde::{Deserialize, Serialize};
 use world::channel::Line;
 use world::{
-    Account, Acorns, Block, Census, ChunkId, Document, FeatureLevel, FieldId, FieldView, PlayerName, PlayerView, Rect,
-    Trade,
+    Account, Acorns, Block, Census, ChunkId, Document, FeatureLevel, FieldId, FieldView, PlayerName, PlayerPage,
+    PlayerView, Rect, Target, Trade, Zoom,
 };
 
 /// The most fields in a [`Query::Fields`].
@@ -61,6 +61,21 @@ pub enum Query {
     Cheers(Rect),
     /// A record of an action; asked of the shard of its bucket.
     Record(Box<RecordQuery>),
+}
+
+/// What a [`Query`] reads. It determines the shards that answer, and the pages that they need.
+#[derive(Clone, Copy, Debug)]
+pub enum Scope<'a> {
+    /// These fields, all of one shard.
+    Fields(&'a [FieldId]),
+    /// One record.
+    Record(Target<'a>),
+    /// The chunks of a rectangle, as far as each shard holds them.
+    Rect(Rect),
+    /// The chunks of a block, as far as each shard holds them.
+    Block(Block),
+    /// The indexes of each shard, which are always in memory.
+    Indexes,
 }
 
 /// A shard's reply to a [`Query`].
@@ -136,44 +151,49 @@ impl Reply {
 }
 
 impl Query {
-    /// Whether this is a scatter-gather query, which each shard answers for its own range.
-    pub fn is_gathered(&self) -> bool {
+    /// The query's row: what it reads, the feature level that introduced it, and whether it is about a player's acorns or trades.
+    #[inline]
+    fn declaration(&self) -> (Scope<'_>, u32, bool) {
+        let home = |player: &PlayerName, pages| Scope::Record(Target::Player(*player, pages));
         match self {
-            Self::View(_)
-            | Self::Changes { .. }
-            | Self::Holdings(_)
-            | Self::Dues(_)
-            | Self::Estate(_)
-            | Self::Cheers(_)
-            | Self::Census(_) => true,
-            Self::Field(_)
-            | Self::Fields(_)
-            | Self::Player(_)
-            | Self::Purse(..)
-            | Self::Trades(_)
-            | Self::Record(_)
-            | Self::Account(_) => false,
+            Self::Field(field) => (Scope::Fields(std::slice::from_ref(field)), 1, false),
+            Self::Fields(fields) => (Scope::Fields(fields), 1, false),
+            Self::View(rect) | Self::Changes { rect, .. } => (Scope::Rect(*rect), 1, false),
+            Self::Cheers(rect) => (Scope::Rect(*rect), 3, false),
+            Self::Census(block) if block.zoom() < Zoom::CHUNKS => (Scope::Block(*block), 1, false),
+            Self::Census(_) | Self::Estate(_) => (Scope::Indexes, 1, false),
+            Self::Holdings(_) => (Scope::Indexes, 1, true),
+            Self::Dues(_) => (Scope::Indexes, 2, true),
+            Self::Player(player) => (home(player, &[]), 1, true),
+            Self::Purse(player, _) => (home(player, &[]), 2, true),
+            Self::Trades(player) => (home(player, &[PlayerPage::Activity]), 2, true),
+            Self::Account(player) => (home(player, &[]), 3, true),
+            Self::Record(query) => {
+                let RecordDeclaration { target, since, .. } = query.declaration();
+                (Scope::Record(target), since.0, matches!(**query, RecordQuery::Player(_)))
+            }
         }
+    }
+
+    /// What the query reads.
+    #[inline]
+    pub fn scope(&self) -> Scope<'_> {
+        self.declaration().0
+    }
+
+    /// The feature level that introduced the query.
+    pub fn since(&self) -> FeatureLevel {
+        FeatureLevel(self.declaration().1)
     }
 
     /// Whether this is about a player's acorns or trades.
     pub fn is_about_a_player(&self) -> bool {
-        match self {
-            Self::Player(_)
-            | Self::Purse(..)
-            | Self::Holdings(_)
-            | Self::Dues(_)
-            | Self::Trades(_)
-            | Self::Account(_) => true,
-            Self::Field(_)
-            | Self::Fields(_)
-            | Self::View(_)
-            | Self::Estate(_)
-            | Self::Census(_)
-            | Self::Cheers(_)
-            | Self::Changes { .. } => false,
-            Self::Record(query) => matches!(**query, RecordQuery::Player(_)),
-        }
+        self.declaration().2
+    }
+
+    /// Whether this is a scatter-gather query, which each shard answers for its own range.
+    pub fn is_gathered(&self) -> bool {
+        matches!(self.scope(), Scope::Rect(_) | Scope::Block(_) | Scope::Indexes)
     }
 
     /// The closest query that a program of this feature level understands.
