@@ -48,8 +48,9 @@ impl Reporting {
     }
 }
 
+/// A `fresh` frame, which tells a viewer how stale its view may be.
 #[derive(Clone)]
-pub(super) struct Report {
+pub(super) struct FreshnessReport {
     frame: Bytes,
     is_poor: bool,
 }
@@ -191,10 +192,15 @@ impl HubState {
     }
 
     /// Viewers with the same view share a frame, unless one of them waits for a part of it.
-    pub(super) fn report(&self, id: ViewerId, time: Millis, shared: &mut HashMap<Corners, Report>) -> Option<Report> {
+    pub(super) fn report(
+        &self,
+        id: ViewerId,
+        time: Millis,
+        shared: &mut HashMap<Corners, FreshnessReport>,
+    ) -> Option<FreshnessReport> {
         let viewer = self.viewers.get(&id)?;
         let corners = viewer.corners()?;
-        let may_send = |report: &Report| report.is_poor || !self.lacks_proven_block(viewer);
+        let may_send = |report: &FreshnessReport| report.is_poor || !self.lacks_proven_block(viewer);
         if let Some(report) = shared.get(&corners) {
             return Some(report.clone()).filter(may_send);
         }
@@ -202,7 +208,7 @@ impl HubState {
         let scenes = self.scenes_of(viewer);
         let receipts = Some(self.freshness(id, &scenes)).filter(|receipts| !receipts.is_empty())?;
         let is_poor = receipts.iter().any(|rows::Receipt(.., bound_ms)| is_poor(*bound_ms));
-        let report = Report { frame: frames::fresh(time, receipts), is_poor };
+        let report = FreshnessReport { frame: frames::fresh(time, receipts), is_poor };
         if scenes.iter().all(|scene| scene.waiting.is_empty()) {
             shared.insert(corners, report.clone());
         }
