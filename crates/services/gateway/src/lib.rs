@@ -25,12 +25,13 @@
 //! | `config`, `error`, `meters` | what the driver passes in, start-up errors, metric handles |
 //! | `handover` | the schedule for closing WebSockets before a shutdown |
 //! | `protocol` | WebSocket messages and problem details |
+//! | `declarations` | finds the collection or the channel that a client names |
 //! | `server` | the HTTP server: listener, connection limits, TLS, request ids and timing |
 //! | `cluster` | the SDK client, reads, idempotency, peer gateways, the consistency audit |
 //! | `access` | tokens, rate limits, load shedding |
 //! | `game_server` | signed requests to a studio's own server |
 //! | `accounts` | registration, logins, credentials and deletion |
-//! | `game_logic` | calls and guards |
+//! | `submission` | submits players' commands: guards, calls and idempotency keys |
 //! | `history_queries` | queries of the history service |
 //! | `routes` | the API, the WebSocket, pages, health and metrics |
 //! | `upkeep` | periodic tasks |
@@ -41,8 +42,8 @@ mod access;
 mod accounts;
 mod cluster;
 mod config;
+mod declarations;
 mod error;
-mod game_logic;
 mod game_server;
 mod handover;
 mod history_queries;
@@ -51,6 +52,7 @@ mod protocol;
 mod routes;
 pub mod server;
 mod startup;
+mod submission;
 mod upkeep;
 mod wiring;
 

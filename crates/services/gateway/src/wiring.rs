@@ -10,7 +10,6 @@ use crate::cluster::idempotency::{IdempotencyKeys, ReuseDetector};
 use crate::cluster::peer_gateways::PeerGateways;
 use crate::cluster::tap::Tap;
 use crate::config::Settings;
-use crate::game_logic::submitter::Submitter;
 use crate::game_server::GameServer;
 use crate::handover::Handover;
 use crate::history_queries::HistoryQueries;
@@ -22,6 +21,7 @@ use crate::routes::operator_auth::Operators;
 use crate::routes::socket::{BatchContext, SocketState, TokenChecks, Tunnel};
 use crate::routes::{Dispatcher, Routes};
 use crate::server::timing::SlowLog;
+use crate::submission::http_commands::HttpCommands;
 use live_views::{Hub, Inboxes, SceneShares};
 use oidc::RelyingParty;
 use shares::{MAX_FOLLOWED_DOCUMENTS, Pool, Resource};
@@ -74,7 +74,7 @@ pub fn wire(settings: &Settings, node: LocalNode, controls: &Controls, has_tls: 
 
     let game_server = Arc::new(GameServer::new(live.clone(), meters.clone(), tap.game_server));
     let keys = IdempotencyKeys::new(tap.key_places);
-    let submitter = Arc::new(Submitter::new(cluster.clone(), limits.clone(), game_server.clone(), keys));
+    let http_commands = Arc::new(HttpCommands::new(cluster.clone(), limits.clone(), game_server.clone(), keys));
 
     let stopping = controls.stop.subscribe();
     let queries = Arc::new(HistoryQueries::new(cluster.clone(), auth.clone(), tap.scarcity.clone(), stopping));
@@ -96,9 +96,9 @@ pub fn wire(settings: &Settings, node: LocalNode, controls: &Controls, has_tls: 
         cluster: cluster.clone(),
         auth: auth.clone(),
         limits: limits.clone(),
-        submitter: submitter.clone(),
+        http_commands: http_commands.clone(),
     });
-    let api = ApiParts { cluster, auth, limits, accounts, oidc, submitter, queries, operators, hub, commands };
+    let api = ApiParts { cluster, auth, limits, accounts, oidc, http_commands, queries, operators, hub, commands };
     let current = live.clone();
     let readiness = Arc::new(OnceConnected {
         node: readiness,

@@ -9,10 +9,10 @@ use super::session::ClientSession;
 use crate::access::limits::Limits;
 use crate::access::tokens::Authenticator;
 use crate::cluster::Cluster;
-use crate::game_logic::calls::{self, Call};
-use crate::game_logic::guards::Decided;
-use crate::game_logic::submitter::Submitter;
 use crate::protocol::problem::{Details, Kind, Problem};
+use crate::submission::calls::{self, Call};
+use crate::submission::guards::Decided;
+use crate::submission::http_commands::HttpCommands;
 use api_json::{ChangeAnswer, DocumentEdit, FieldEdit, JsonValue, OtherEdit, Refusal, SharedEdit, escapes};
 use auth::Permission;
 use axum::extract::State;
@@ -104,7 +104,7 @@ pub async fn call(
     State(cluster): State<Arc<Cluster>>,
     State(auth): State<Arc<Authenticator>>,
     State(limits): State<Arc<Limits>>,
-    State(submitter): State<Arc<Submitter>>,
+    State(http_commands): State<Arc<HttpCommands>>,
     (PathParam(name), headers): (PathParam, HeaderMap),
     (IdempotencyKey(key), session): (IdempotencyKey, ClientSession),
     RawBody(body): RawBody,
@@ -117,7 +117,7 @@ pub async fn call(
     limits.charge_payload(player, body.len())?;
 
     let call = Call { name: &name, player, arguments: JsonValue(arguments(&body)?) };
-    let Decided { result, message } = calls::make(&submitter, &call, key.as_deref()).await?;
+    let Decided { result, message } = calls::make(&http_commands, &call, key.as_deref()).await?;
     match result.and_then(ChangeReply::try_from) {
         Ok(reply) => {
             let answer = ChangeAnswer::called(&reply).ok_or_else(Problem::unexpected_answer)?;

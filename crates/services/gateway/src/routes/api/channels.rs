@@ -13,9 +13,9 @@ use super::session::ClientSession;
 use super::state::ApiState;
 use crate::access::tokens::Authenticator;
 use crate::cluster::Cluster;
-use crate::game_logic::declarations::known_channel;
-use crate::game_logic::guards::Decided;
+use crate::declarations::known_channel;
 use crate::protocol::problem::{Details, Kind, Problem};
+use crate::submission::guards::Decided;
 use api_json::{JsonValue, LineAnswer, LinesAnswer, Refusal, escapes};
 use auth::{Permission, Subject};
 use axum::extract::{FromRef, FromRequestParts, Path, State};
@@ -197,7 +197,7 @@ pub async fn post(
     let (result, message) = if let Subject::Player(player) = caller.verified.subject {
         state.limits.charge_payload(player, post.value.bytes())?;
         let Decided { result, message } =
-            state.submitter.submit_once(player, key.as_deref(), Command::Post(Box::new(post))).await?;
+            state.http_commands.submit_once(player, key.as_deref(), Command::Post(Box::new(post))).await?;
         (result.and_then(Posted::try_from), message)
     } else {
         caller.require(Permission::Write)?;
@@ -233,7 +233,7 @@ pub async fn report(
     state.limits.charge_commands(player, 1)?;
 
     let command = Command::ReportLine(Box::new(LineId { channel, number }));
-    match state.submitter.submit_once(player, None, command).await?.result {
+    match state.http_commands.submit_once(player, None, command).await?.result {
         Ok(reply) => {
             let answer = LineAnswer::reported(number, &reply.receipt);
             Ok(session.attach(no_store(StatusCode::OK, &answer), &reply.receipts))

@@ -7,9 +7,9 @@ use super::state::ApiState;
 use crate::access::limits::Limits;
 use crate::access::tokens::Authenticator;
 use crate::cluster::{Cluster, commands};
-use crate::game_logic::guards::Decided;
-use crate::game_logic::submitter::Submitter;
 use crate::protocol::problem::{Details, Problem};
+use crate::submission::guards::Decided;
+use crate::submission::http_commands::HttpCommands;
 use api_json::{Argument, Arguments};
 use axum::Router;
 use axum::extract::{Request, State};
@@ -35,7 +35,7 @@ pub struct CommandState {
     pub cluster: Arc<Cluster>,
     pub auth: Arc<Authenticator>,
     pub limits: Arc<Limits>,
-    pub submitter: Arc<Submitter>,
+    pub http_commands: Arc<HttpCommands>,
 }
 
 /// A route for each verb.
@@ -116,7 +116,7 @@ async fn submit(
     let command = commands::parse(verb, field, &arguments(verb, body, takes_version)?, &rules)?;
     state.limits.charge_commands(player, 1)?;
 
-    let Decided { result, message } = state.submitter.submit_once(player, key.as_deref(), command).await?;
+    let Decided { result, message } = state.http_commands.submit_once(player, key.as_deref(), command).await?;
     let response = match &result {
         Ok(reply) => no_store(StatusCode::OK, &api_json::Done::new(reply, &rules)?),
         Err(error) => {
@@ -157,7 +157,7 @@ async fn submit_each(
     let commands = fields.into_iter().map(|field| commands::parse(verb, field, &arguments, &rules));
     let commands = commands.collect::<Result<Vec<_>, _>>()?;
     state.limits.charge_commands(player, commands.len())?;
-    let decided = state.submitter.submit_each(player, commands, key.as_deref()).await?;
+    let decided = state.http_commands.submit_each(player, commands, key.as_deref()).await?;
 
     let receipts: Vec<_> = decided.iter().flat_map(|it| commands::receipts(&it.result)).copied().collect();
     let answer = api_json::Each::new(decided.iter().map(|it| (&it.result, it.message.as_deref())), &rules);

@@ -14,7 +14,7 @@ use crate::access::limits::Limits;
 use crate::access::tokens::Authenticator;
 use crate::cluster::Cluster;
 use crate::cluster::commands::submission;
-use crate::game_logic::declarations::known_collection;
+use crate::declarations::known_collection;
 use crate::protocol::problem::{Details, Kind, Problem};
 use crate::server::http::ClientAddr;
 use api_json::{DocumentAnswer, DocumentEdit, DocumentList, escapes};
@@ -273,8 +273,10 @@ async fn submit(
         Subject::Player(own) if holder.key().is_none() && player.is_none_or(|player| player == own) => {
             state.limits.charge_payload(own, requested.bytes())?;
             // The key must not depend on a version that was read here: a retry reads another, and the caller may not know it.
-            let numbered =
-                state.submitter.claim_key(&client, own, key.as_deref(), &Command::Edit(Box::new(requested))).await?;
+            let numbered = state
+                .http_commands
+                .claim_key(&client, own, key.as_deref(), &Command::Edit(Box::new(requested)))
+                .await?;
             let command = Command::Edit(Box::new(conditional.await?));
             client.player(own.as_str())?.submit(submission(command, numbered)).await.and_then(ChangeReply::try_from)
         }

@@ -5,9 +5,9 @@ use crate::access::limits::Limits;
 use crate::access::tokens::Authenticator;
 use crate::accounts::Accounts;
 use crate::cluster::Cluster;
-use crate::game_logic::submitter::Submitter;
 use crate::history_queries::HistoryQueries;
 use crate::routes::operator_auth::Operators;
+use crate::submission::http_commands::HttpCommands;
 use axum::extract::FromRef;
 use live_views::Hub;
 use oidc::RelyingParty;
@@ -44,7 +44,7 @@ parts! {
     limits: Arc<Limits>,
     accounts: Arc<Accounts>,
     oidc: Arc<RelyingParty>,
-    submitter: Arc<Submitter>,
+    http_commands: Arc<HttpCommands>,
     queries: Arc<HistoryQueries>,
     operators: Arc<Operators>,
     hub: Hub,

@@ -7,8 +7,8 @@ use super::session::ClientSession;
 use crate::access::tokens::Authenticator;
 use crate::cluster::Cluster;
 use crate::cluster::commands::receipts;
-use crate::game_logic::guards::Decided;
 use crate::protocol::problem::{Details, Problem};
+use crate::submission::guards::Decided;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
@@ -165,7 +165,7 @@ async fn bargain(
     }
     state.limits.charge_commands(player, TRADE_COST)?;
 
-    let Decided { mut result, message } = state.submitter.submit_once(player, key, wanted.clone().into()).await?;
+    let Decided { mut result, message } = state.http_commands.submit_once(player, key, wanted.clone().into()).await?;
     if let Ok(reply) = &mut result {
         state.auth.redaction().outcome(&mut reply.outcome);
     }

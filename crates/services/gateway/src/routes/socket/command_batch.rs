@@ -3,11 +3,11 @@
 use super::events::{Completion, Events};
 use crate::cluster::commands;
 use crate::cluster::idempotency::{self, ReuseDetector};
-use crate::game_logic::guards::{self, Decided, Ruling};
 use crate::game_server::GameServer;
 use crate::protocol::messages::{FromGateway, Outcome};
 use crate::server::log_context::LogContext;
 use crate::server::timing::{Label, SlowLog, Timing};
+use crate::submission::guards::{self, Decided, Ruling};
 use client::{Error, Given, Player, Submission};
 use futures_util::FutureExt;
 use std::pin::pin;

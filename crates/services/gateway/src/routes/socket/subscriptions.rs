@@ -2,7 +2,7 @@
 
 use super::events::{Event, Events};
 use super::follows::{self, Messages};
-use crate::game_logic::declarations::{known_channel, known_collection};
+use crate::declarations::{known_channel, known_collection};
 use crate::protocol::messages::Listen;
 use crate::protocol::problem::{Kind, Problem};
 use client::Client;

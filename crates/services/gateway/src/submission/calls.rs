@@ -7,9 +7,9 @@
 
 use super::guards::Decided;
 use crate::cluster::{commands, idempotency};
-use crate::game_logic::submitter::Submitter;
 use crate::game_server::{Failure, RequestKind, shortened};
 use crate::protocol::problem::{Kind, Problem};
+use crate::submission::http_commands::HttpCommands;
 use api_json::{JsonValue, escapes};
 use client::{Error, Given, Player, Reply};
 use serde::{Deserialize, Serialize};
@@ -72,12 +72,12 @@ impl Answer {
 }
 
 /// Makes the call, which takes effect once for its `Idempotency-Key`.
-pub async fn make(submitter: &Submitter, call: &Call<'_>, key: Option<&str>) -> Result<Decided, Problem> {
-    let client = submitter.cluster.client()?;
+pub async fn make(http_commands: &HttpCommands, call: &Call<'_>, key: Option<&str>) -> Result<Decided, Problem> {
+    let client = http_commands.cluster.client()?;
     let fingerprint = format!("call {} {}", call.name, call.arguments.0.as_str());
     let given = key.map(|key| idempotency::for_key(call.player, key, fingerprint.as_bytes()).1);
     let mut attempt = Attempt {
-        submitter,
+        http_commands,
         call,
         rules: &client.rules(),
         player: client.player(call.player.as_str())?,
@@ -89,7 +89,7 @@ pub async fn make(submitter: &Submitter, call: &Call<'_>, key: Option<&str>) -> 
     // The key is bound while the server thinks.
     let claim = async {
         let Some(key) = key else { return Ok(()) };
-        submitter.idempotency_keys.claim(&client, call.player, key, fingerprint.as_bytes()).await
+        http_commands.idempotency_keys.claim(&client, call.player, key, fingerprint.as_bytes()).await
     };
     let (claimed, mut answered) = tokio::join!(claim, attempt.ask());
     claimed?;
@@ -106,7 +106,7 @@ pub async fn make(submitter: &Submitter, call: &Call<'_>, key: Option<&str>) -> 
         if let Some((Some(result), _)) = answer.content()
             && let extra @ 1.. = payload_cost(result.bytes()).saturating_sub(charged)
         {
-            submitter.limits.charge_commands(call.player, extra)?;
+            http_commands.limits.charge_commands(call.player, extra)?;
             charged += extra;
         }
         let result = attempt.submit(answer).await;
@@ -127,7 +127,7 @@ pub async fn make(submitter: &Submitter, call: &Call<'_>, key: Option<&str>) -> 
 
 /// One link of a call's chain.
 struct Attempt<'a> {
-    submitter: &'a Submitter,
+    http_commands: &'a HttpCommands,
     call: &'a Call<'a>,
     rules: &'a RuleBook,
     player: Player,
@@ -143,14 +143,14 @@ impl Attempt<'_> {
             .given
             .map_or_else(|| fastrand::u128(..), |given| given.client.0.wrapping_add((self.number - 1).into()));
         let check = |answer: Answer| answer.check(self.rules);
-        self.submitter.game_server.ask(RequestKind::Call, self.call.player, id, self.call, check).await
+        self.http_commands.game_server.ask(RequestKind::Call, self.call.player, id, self.call, check).await
     }
 
     async fn submit(&self, mut answer: CallAnswer) -> Result<Reply, Error> {
         // A call that changes nothing has no events to name it.
         if let CallAnswer::Done(_, change) = &mut answer
             && *change != Change::default()
-            && self.submitter.cluster.level() >= FeatureLevel::SIXTH
+            && self.http_commands.cluster.level() >= FeatureLevel::SIXTH
         {
             change.call = Some(self.call.name.into());
         }
@@ -165,7 +165,8 @@ impl Attempt<'_> {
 
     fn may_retry(&self) -> bool {
         let is_affordable = || {
-            self.call_began.elapsed() < RETRY_TIME && self.submitter.limits.rates.commands(self.call.player, 1).is_ok()
+            self.call_began.elapsed() < RETRY_TIME
+                && self.http_commands.limits.rates.commands(self.call.player, 1).is_ok()
         };
         self.rules.mechanics.logic.retries_conflicts
             && self.number < MAX_ATTEMPTS

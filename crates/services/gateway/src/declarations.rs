@@ -15,7 +15,7 @@ pub fn known_collection(rules: &RuleBook, kind: HolderKind, name: &str) -> Resul
     })
 }
 
-/// The same for a channel.
+/// The channel of this name on this kind of holder, or a problem that lists the known ones.
 pub fn known_channel(rules: &RuleBook, kind: ChannelKind, name: &str) -> Result<ChannelRules, Problem> {
     let known = || rules.mechanics.logic.channels.iter().filter(|it| it.on == kind);
     known().find(|known| known.name.as_str() == name).copied().ok_or_else(|| {

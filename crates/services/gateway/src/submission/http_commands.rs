@@ -10,14 +10,14 @@ use std::sync::Arc;
 use world::{Command, PlayerName};
 
 #[derive(Debug)]
-pub struct Submitter {
+pub struct HttpCommands {
     pub(super) cluster: Arc<Cluster>,
     pub(super) limits: Arc<Limits>,
     pub(super) game_server: Arc<GameServer>,
     pub(super) idempotency_keys: IdempotencyKeys,
 }
 
-impl Submitter {
+impl HttpCommands {
     pub fn new(
         cluster: Arc<Cluster>,
         limits: Arc<Limits>,
