@@ -18,7 +18,7 @@ use crate::routes::api::{ApiParts, CommandState};
 use crate::routes::health::{OnceConnected, Readiness};
 use crate::routes::metrics::MetricsSource;
 use crate::routes::operator_auth::Operators;
-use crate::routes::socket::{BatchContext, SocketState, TokenChecks, Tunnel};
+use crate::routes::socket::{SocketState, TokenChecks, Tunnel};
 use crate::routes::{Dispatcher, Routes};
 use crate::server::timing::SlowLog;
 use crate::submission::http_commands::HttpCommands;
@@ -125,11 +125,8 @@ pub fn wire(settings: &Settings, node: LocalNode, controls: &Controls, has_tls: 
         cluster: api.cluster.clone(),
         auth: api.auth.clone(),
         limits: api.limits.clone(),
-        batches: Arc::new(BatchContext {
-            game_server,
-            request_numbers: ReuseDetector::default(),
-            slow_log: slow_log.clone(),
-        }),
+        game_server,
+        request_numbers: ReuseDetector::default(),
         queries: api.queries.clone(),
         tunnel: Arc::new(Tunnel {
             routes: Box::new(dispatcher.clone()),

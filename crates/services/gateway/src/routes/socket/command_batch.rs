@@ -1,45 +1,80 @@
-//! Submits the commands of one WebSocket message, and passes their answers back to the session.
+//! Validates and submits the commands of one WebSocket message, and passes their answers back to the session.
 
+use super::connection::Connection;
 use super::events::{Completion, Events};
-use crate::cluster::commands;
-use crate::cluster::idempotency::{self, ReuseDetector};
-use crate::game_server::GameServer;
-use crate::protocol::messages::{FromGateway, Outcome};
+use crate::cluster::{commands, idempotency};
+use crate::protocol::messages::{Each, FromGateway, Outcome};
+use crate::protocol::problem::Problem;
 use crate::server::log_context::LogContext;
-use crate::server::timing::{Label, SlowLog, Timing};
+use crate::server::timing::{Label, Timing};
 use crate::submission::guards::{self, Decided, Ruling};
 use client::{Error, Given, Player, Submission};
 use futures_util::FutureExt;
 use std::pin::pin;
 use std::sync::Arc;
+use std::time::Duration;
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 use wire::{ClientId, RequestNo};
-use world::{Command, RuleBook, Verb};
+use world::{Command, FieldId, RuleBook, Verb};
 
-/// What the batches of all sessions share.
-pub struct BatchContext {
-    pub game_server: Arc<GameServer>,
-    /// The numbers of commands are so many that they would evict the idempotency keys from a shared table.
-    pub request_numbers: ReuseDetector,
-    pub slow_log: Arc<SlowLog>,
+/// Submits the command for every field. All are admitted, or none. `pause` is the time since the client's previous command.
+pub fn submit(connection: &Arc<Connection>, each: &Each, pause: Duration, events: &mut Events) -> Result<(), Problem> {
+    let &(ref player, client) = connection.require_player()?;
+    let rules = connection.client.rules();
+    let all = parse(each, &rules)?;
+    connection.shared.limits.charge_commands(player.name(), all.len())?;
+    connection.shared.request_numbers.record_numbers(player.name(), client, &all)?;
+    events.check_room(all.len())?;
+
+    let may_wait = pause >= Duration::from_millis(pacing::BATCH_AFTER_PAUSE_MS);
+    let player = if may_wait { player.clone().batched() } else { player.clone() };
+    let floor = RequestNo(each.floor);
+    let batch =
+        CommandBatch { connection: connection.clone(), rules, player, client, floor, is_single: all.len() == 1 };
+    batch.submit(each.id, all, events);
+    Ok(())
+}
+
+/// The command for each field, with its number.
+fn parse(each: &Each, rules: &RuleBook) -> Result<Vec<(RequestNo, Command)>, Problem> {
+    let Each { number, floor, .. } = *each;
+    if number == 0 || floor == 0 || floor > number {
+        return Err(Problem::bad_request(format!("number {number} and floor {floor}: 1 <= floor <= number")));
+    }
+    commands::check_field_count(each.fields.len())?;
+    // Fields that shared the last number would get each other's answers.
+    let Some(last) = number.checked_add(each.fields.len() as u64 - 1) else {
+        return Err(Problem::bad_request(format!("number {number}: the last field's must be at most {}", u64::MAX)));
+    };
+
+    let verb: Verb = each.r#do.parse().map_err(Problem::bad_request)?;
+    let numbered = |(number, &(x, y)): (u64, &(u32, u32))| {
+        let field = FieldId::new(x, y).map_err(Problem::bad_request)?;
+        Ok((RequestNo(number), commands::parse(verb, field, &each.words, rules)?))
+    };
+    let all = (number..=last).zip(&each.fields).map(numbered).collect::<Result<Vec<_>, Problem>>()?;
+    if each.words.version.is_some() && verb.arguments().contains(&api_json::Arguments::VERSION) && all.len() > 1 {
+        return Err(Problem::bad_request("`version` belongs to one field: send a `command` for each"));
+    }
+    Ok(all)
 }
 
 /// What all commands of a message have in common.
 #[derive(Clone)]
-pub struct CommandBatch {
-    pub context: Arc<BatchContext>,
-    pub rules: Arc<RuleBook>,
-    pub player: Player,
+struct CommandBatch {
+    connection: Arc<Connection>,
+    rules: Arc<RuleBook>,
+    player: Player,
     /// The client that has numbered the commands, and its lowest number without an answer.
-    pub client: ClientId,
-    pub floor: RequestNo,
-    pub is_single: bool,
+    client: ClientId,
+    floor: RequestNo,
+    is_single: bool,
 }
 
 impl CommandBatch {
     /// Submits the commands. The answers get consecutive ids, starting at `id`.
-    pub fn submit(self, id: u32, all: Vec<(RequestNo, Command)>, events: &mut Events) {
+    fn submit(self, id: u32, all: Vec<(RequestNo, Command)>, events: &mut Events) {
         if let [(_, first), _, ..] = &all[..]
             && (first.verb() == Some(Verb::Buy) || self.is_batched(first))
         {
@@ -79,7 +114,8 @@ impl CommandBatch {
         mut answers: Vec<Option<oneshot::Sender<Completion>>>,
     ) {
         let batched: Vec<&Command> = all.iter().map(|(_, command)| command).filter(|it| self.is_batched(it)).collect();
-        let rulings = guards::consult_all(&self.context.game_server, &self.rules, self.player.name(), &batched).await;
+        let game_server = &self.connection.shared.game_server;
+        let rulings = guards::consult_all(game_server, &self.rules, self.player.name(), &batched).await;
 
         let (numbers, mut commands): (Vec<_>, Vec<_>) =
             all.into_iter().map(|(number, command)| (number, command.into())).unzip();
@@ -106,9 +142,8 @@ impl CommandBatch {
             return ruling.submit(&self.player, self.submission(number, command.clone())).await;
         }
 
-        let submit = |command| {
-            guards::submit(&self.context.game_server, &self.rules, &self.player, self.submission(number, command))
-        };
+        let game_server = &self.connection.shared.game_server;
+        let submit = |command| guards::submit(game_server, &self.rules, &self.player, self.submission(number, command));
         let unconditional = idempotency::unconditional(command);
         match submit(command.clone()).await {
             Decided { result: Err(Error::Invalid { .. }), .. } if unconditional != *command => {
@@ -141,13 +176,13 @@ impl CommandBatch {
             id: format_args!("{}/{}", self.player.name(), number.0),
             request: format_args!("ws {}", command.verb().map_or("", Verb::word)),
         };
-        self.context.slow_log.record(label, &timing);
+        self.connection.shared.slow_log.record(label, &timing);
 
         let seen = commands::receipts(&answer).to_vec();
         let answered = |result| FromGateway::Answer { id, number: Some(number.0), result };
         let answer = match answer {
             result if idempotency::answers_other_command(command, &result) => {
-                self.context.request_numbers.forget_number(self.player.name(), self.client, number);
+                self.connection.shared.request_numbers.forget_number(self.player.name(), self.client, number);
                 let problem = idempotency::number_reused(number).details();
                 if self.is_single {
                     FromGateway::Problem { id: Some(id), problem }

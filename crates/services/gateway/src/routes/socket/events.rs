@@ -2,6 +2,7 @@
 //!
 //! Only a future that was woken is polled, so a message does not pay for the timers and signals that are idle.
 
+use super::allowance::exceeded;
 use super::follows::Messages;
 use super::wake_flag::WakeFlag;
 use crate::protocol::messages::{FromGateway, Pushed};
@@ -18,6 +19,10 @@ use wire::accounts::Issued;
 
 /// How many commands and reads of one client may be in progress at a time.
 const MAX_IN_FLIGHT: usize = 512;
+/// The most `request` messages whose responses have not been written. It bounds the memory for a client that does not read.
+const MAX_TUNNELLED: usize = 8;
+/// The pause for a client that has too much in progress.
+const RETRY_MS: u64 = 50;
 
 /// The result of a command or a read.
 pub struct Completion {
@@ -29,14 +34,12 @@ pub struct Completion {
 pub enum Event {
     /// A request has ended; `None` if its task was cancelled.
     Completed(Option<Box<Completion>>),
-    /// The same for a `request`, which has a limit of its own.
+    /// A `request` message has its response; `None` if its task was cancelled.
     Responded(Option<Box<FromGateway>>),
     /// A message that the client follows, and the later ones.
     Pushed(Option<Pushed>, Messages),
     /// The client or the gateway may have been silent for too long.
     IdleCheck,
-    /// The client's next message is within its rate limit.
-    Unthrottled,
     /// The session's token may have become invalid.
     TokenCheck(watch::Receiver<u64>),
     /// The session's token has a successor.
@@ -58,6 +61,7 @@ pub struct Events {
     pending: FuturesUnordered<BoxFuture<'static, Event>>,
     woken: WakeFlag,
     in_flight: usize,
+    tunnelled: usize,
 }
 
 impl Events {
@@ -74,7 +78,7 @@ impl Events {
 
     /// Fails unless `count` more requests may be in flight.
     pub fn check_room(&self, count: usize) -> Result<(), Problem> {
-        if self.in_flight + count > MAX_IN_FLIGHT { Err(Problem::too_many("this connection", 50)) } else { Ok(()) }
+        if self.in_flight + count > MAX_IN_FLIGHT { Err(exceeded(RETRY_MS)) } else { Ok(()) }
     }
 
     /// Adds a request that has been submitted, and needs only to be awaited.
@@ -103,6 +107,16 @@ impl Events {
         tokio::spawn(LogContext::inherit(async move { _ = answer.send(work.await) }));
     }
 
+    /// Serves a `request` message in its own task: the handler holds permits, so it must go on while the session waits for a slow client.
+    pub fn spawn_tunnelled(&mut self, work: impl Future<Output = FromGateway> + Send + 'static) -> Result<(), Problem> {
+        if self.tunnelled >= MAX_TUNNELLED {
+            return Err(exceeded(RETRY_MS));
+        }
+        self.tunnelled += 1;
+        self.add(tokio::spawn(LogContext::inherit(work)).map(|response| Event::Responded(response.ok().map(Box::new))));
+        Ok(())
+    }
+
     pub fn poll_next(&mut self, cx: &mut Context<'_>) -> Poll<Option<Event>> {
         let event = if let Some(Poll::Ready(event)) = self.request.as_mut().map(|request| request.poll_unpin(cx)) {
             self.request = None;
@@ -111,6 +125,7 @@ impl Events {
             ready!(self.woken.poll(cx, |cx| self.pending.poll_next_unpin(cx)))
         };
         self.in_flight -= usize::from(matches!(event, Some(Event::Completed(_))));
+        self.tunnelled -= usize::from(matches!(event, Some(Event::Responded(_))));
         Poll::Ready(event)
     }
 }

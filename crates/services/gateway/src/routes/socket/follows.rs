@@ -1,15 +1,14 @@
 //! The messages that a connection `follows`: the player's own state, notices of news, shared documents and channels.
 
+use super::connection::Connection;
 use crate::protocol::messages::{Pushed, PushedLines};
 use crate::protocol::problem::{Kind, Problem};
-use auth::Gate;
 use client::{Client, Error, FollowedChannel, FollowedDocument, Following, Player, Redaction};
 use futures_util::StreamExt;
 use futures_util::stream::{BoxStream, unfold};
 use live_views::Inbox;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::Notify;
 use tokio::time::sleep;
 use world::{CollectionName, DocumentKey, Millis, PlayerName, Rejection};
 
@@ -67,19 +66,16 @@ pub fn lines(id: u32, followed: FollowedChannel) -> Messages {
     unfold(Some(Box::new(followed)), next).boxed()
 }
 
-/// `new_rules` makes it send the state again, since levels and orders depend on the rules.
-pub fn me(client: Client, gate: Arc<Gate>, player: &Player, new_rules: Arc<Notify>) -> Messages {
-    let state =
-        OwnState { client, gate, name: player.name(), following: player.follow(), new_rules, orders_until: None };
+pub fn me(client: Client, player: &Player, connection: Arc<Connection>) -> Messages {
+    let state = OwnState { client, connection, name: player.name(), following: player.follow(), orders_until: None };
     unfold(Box::new(state), |mut state| async { Some((state.next().await, state)) }).boxed()
 }
 
 struct OwnState {
     client: Client,
-    gate: Arc<Gate>,
+    connection: Arc<Connection>,
     name: PlayerName,
     following: Following,
-    new_rules: Arc<Notify>,
     orders_until: Option<Millis>,
 }
 
@@ -88,13 +84,13 @@ impl OwnState {
         loop {
             let report = tokio::select! {
                 report = self.following.next() => report.map(Some),
-                () = self.new_rules.notified() => Ok(self.following.latest()),
+                () = self.connection.new_rules.notified() => Ok(self.following.latest()),
                 Some(()) = reached(&self.client, self.orders_until) => Ok(self.following.latest()),
             };
 
             match report {
                 Ok(Some(mut report)) => {
-                    Redaction(&*self.gate).player(&mut report);
+                    Redaction(&*self.connection.shared.auth.gate).player(&mut report);
                     self.orders_until = report.progress.orders.first().map(|order| order.until);
                     if let Some(me) = api_json::Me::new(self.name, &report, &self.client.rules()) {
                         return Pushed::Me(Box::new(me));

@@ -5,18 +5,19 @@
 
 use super::close::{Close, CloseCode};
 use super::wake_flag::WakeFlag;
-use crate::protocol::messages::MAX_MESSAGE;
-use crate::protocol::messages::ToGateway;
+use crate::access::answer_bytes::Unsent;
+use crate::protocol::messages::{MAX_MESSAGE, ToGateway};
 use crate::protocol::problem::Problem;
 use bytes::Bytes;
-use futures_util::{SinkExt, StreamExt};
+use futures_util::{FutureExt, SinkExt, StreamExt};
 use hyper::upgrade::Upgraded;
 use hyper_util::rt::TokioIo;
 use serde::Deserialize;
 use std::future::poll_fn;
+use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 use tokio::io::AsyncWriteExt;
-use tokio::time::Instant;
+use tokio::time::{Instant, Sleep};
 use tokio_tungstenite::WebSocketStream;
 use tungstenite::Message;
 use tungstenite::protocol::frame::FrameHeader;
@@ -36,20 +37,16 @@ const MAX_CLOSE_REASON_BYTES: usize = 123;
 /// Tells the answer to our ping from a Pong frame that a client sends as its heartbeat.
 const PING_PAYLOAD: &[u8] = b"idle";
 
-/// What a client has sent.
-pub enum Received {
-    Message(Bytes),
-    /// A Ping or Pong frame that shows that the client is alive.
-    Heartbeat,
-    /// The answer to our ping. A browser sends it even for a page that is frozen.
-    Echo,
-}
-
 pub struct Socket {
     stream: WebSocketStream<TokioIo<Upgraded>>,
     readable: WakeFlag,
+    /// Nothing is read until this timer ends.
+    throttle: Option<Pin<Box<Sleep>>>,
+    last_received: Instant,
     /// Whole frames.
     queued: Vec<u8>,
+    /// The charge for a large answer in `queued`.
+    unsent: Option<Box<Unsent>>,
     /// The library must finish its pong before other bytes follow.
     owes_pong: bool,
     last_sent: Instant,
@@ -65,24 +62,35 @@ impl Socket {
         Self {
             stream: WebSocketStream::from_raw_socket(TokioIo::new(upgraded), Role::Server, Some(config)).await,
             readable: WakeFlag::default(),
+            throttle: None,
+            last_received: Instant::now(),
             queued: Vec::new(),
+            unsent: None,
             owes_pong: false,
             last_sent: Instant::now(),
         }
     }
 
-    pub fn poll_next(&mut self, cx: &mut Context<'_>) -> Poll<Result<Received, Close>> {
+    /// The client's next message; `None` for a Ping or Pong frame.
+    pub fn poll_next(&mut self, cx: &mut Context<'_>) -> Poll<Result<Option<Bytes>, Close>> {
+        if let Some(throttle) = &mut self.throttle {
+            ready!(throttle.poll_unpin(cx));
+            self.throttle = None;
+        }
         let received = ready!(self.readable.poll(cx, |cx| self.stream.poll_next_unpin(cx)));
 
+        // A browser answers our ping even for a page that is frozen, so that answer is no sign of life.
+        if !matches!(&received, Some(Ok(Message::Pong(payload))) if payload == PING_PAYLOAD) {
+            self.last_received = Instant::now();
+        }
         self.owes_pong |= matches!(received, Some(Ok(Message::Ping(_))));
         Poll::Ready(match received {
-            Some(Ok(Message::Binary(bytes))) => Ok(Received::Message(bytes)),
+            Some(Ok(Message::Binary(bytes))) => Ok(Some(bytes)),
             Some(Ok(Message::Text(_))) => Err(Close::with(
                 CloseCode::Unsupported,
                 Problem::bad_request("messages are binary: MessagePack, not text"),
             )),
-            Some(Ok(Message::Pong(payload))) if payload == PING_PAYLOAD => Ok(Received::Echo),
-            Some(Ok(Message::Ping(_) | Message::Pong(_) | Message::Frame(_))) => Ok(Received::Heartbeat),
+            Some(Ok(Message::Ping(_) | Message::Pong(_) | Message::Frame(_))) => Ok(None),
             Some(Ok(Message::Close(_))) | None => Err(Close::gone()),
             Some(Err(error)) => Err(Close::broken(&error)),
         })
@@ -91,10 +99,14 @@ impl Socket {
     pub async fn next_message(&mut self) -> Result<Bytes, Close> {
         loop {
             match poll_fn(|cx| self.poll_next(cx)).await? {
-                Received::Message(bytes) => return Ok(bytes),
-                Received::Heartbeat | Received::Echo => self.flush().await?,
+                Some(bytes) => return Ok(bytes),
+                None => self.flush().await?,
             }
         }
+    }
+
+    pub fn throttle(&mut self, timer: Sleep) {
+        self.throttle = Some(Box::pin(timer));
     }
 
     /// Queues a control message, and returns its size.
@@ -127,6 +139,15 @@ impl Socket {
         size
     }
 
+    /// Keeps the charge for a queued answer until the answer has been written.
+    pub fn hold(&mut self, charge: Unsent) {
+        self.unsent = Some(Box::new(charge));
+    }
+
+    pub fn last_received(&self) -> Instant {
+        self.last_received
+    }
+
     pub fn last_sent(&self) -> Instant {
         self.last_sent
     }
@@ -146,8 +167,9 @@ impl Socket {
             self.stream.flush().await.map_err(|_| Close::gone())?;
         }
 
-        let (io, queued) = (self.stream.get_mut(), std::mem::take(&mut self.queued));
-        io.write_all(&queued).await.map_err(|_| Close::gone())?;
+        let _unsent = self.unsent.take();
+        let io = self.stream.get_mut();
+        io.write_all(&std::mem::take(&mut self.queued)).await.map_err(|_| Close::gone())?;
         io.flush().await.map_err(|_| Close::gone())
     }
 

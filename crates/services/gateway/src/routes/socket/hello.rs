@@ -2,7 +2,7 @@
 
 use super::close::{Close, CloseCode};
 use super::framing::{Socket, decode};
-use crate::protocol::messages::{Hello, PROTOCOL, ToGateway};
+use crate::protocol::messages::{Hello, MAX_SEEN, PROTOCOL, ToGateway};
 use crate::protocol::problem::{Kind, Problem};
 use std::time::Duration;
 use tokio::time::timeout;
@@ -15,7 +15,7 @@ pub async fn read(socket: &mut Socket) -> Result<Hello, Close> {
         let late = format!("no `hello` arrived within {} s", HELLO_TIMEOUT.as_secs());
         Close::refused(Problem::new(Kind::Late, late))
     })??;
-    let hello = match decode(&first) {
+    let mut hello = match decode(&first) {
         Ok(ToGateway::Hello(hello)) => hello,
         Ok(_) => return Err(Close::refused(Problem::bad_request("the first message must be `hello`"))),
         Err(problem) => return Err(Close::with(CloseCode::Protocol, problem)),
@@ -33,5 +33,6 @@ pub async fn read(socket: &mut Socket) -> Result<Hello, Close> {
         return Err(Close::refused(Problem::bad_request(what)));
     }
 
+    hello.seen.truncate(MAX_SEEN);
     Ok(hello)
 }

@@ -1,14 +1,15 @@
 //! The WebSocket route: checks and upgrades a connection. `docs/protocol.md` describes the messages.
 
+mod allowance;
 mod close;
 mod command_batch;
+mod connection;
 mod credential;
 mod events;
 mod follows;
 mod framing;
 mod hello;
 mod requests;
-mod seen_slots;
 mod session;
 mod state;
 mod subscriptions;
@@ -28,7 +29,6 @@ use axum::extract::{Request, State};
 use axum::http::{HeaderMap, header};
 use axum::response::Response;
 use axum::routing::get;
-pub use command_batch::BatchContext;
 pub use credential::TokenChecks;
 pub use state::SocketState;
 use std::sync::Arc;

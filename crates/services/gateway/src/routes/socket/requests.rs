@@ -1,48 +1,43 @@
-//! The WebSocket's reads and cheers. Each function validates a message, and returns the work that answers it.
+//! The WebSocket's reads and cheers. Each function admits and validates a message, and starts the task that answers it.
 
-use super::events::Completion;
+use super::allowance::exceeded;
+use super::connection::Connection;
+use super::events::{Completion, Events};
 use super::viewport;
-use crate::access::tokens::Authenticator;
-use crate::cluster::Cluster;
 use crate::cluster::reads::{self, CallerRead};
 use crate::history_queries as history;
-use crate::history_queries::HistoryQueries;
 use crate::protocol::messages::{FromGateway, Outcome, ReadEvents, ReadField};
 use crate::protocol::problem::Problem;
-use crate::server::timing::{Label, SlowLog, Timing};
+use crate::server::timing::{Label, Timing};
 use auth::Verified;
-use client::{Client, Player, ReadOptions, Unmet};
-use shares::CallerId;
+use client::{ReadOptions, Unmet};
+use futures_util::FutureExt;
 use std::pin::pin;
 use std::sync::Arc;
-use tokio::sync::OwnedSemaphorePermit;
-use wire::Session;
 use wire::history::{Audience, EventFilter};
-use world::FieldId;
+use world::{FieldId, Rect};
 
 /// The most events in a page for players and anonymous callers. A connection's rate limit counts messages, not events.
 const MAX_UNTRUSTED_EVENTS: u32 = 100;
+/// The pause for a client that has too many `events` messages without an answer.
+const EVENTS_RETRY_MS: u64 = 1_000;
+
+/// The north-west field and the size of a rectangle, as a message gives them.
+type Area = (u32, u32, u32, u32);
 
 /// Reads a field. The SDK's session covers only this gateway, so the answer must also show what the client had `seen` elsewhere.
-pub fn field(
-    cluster: Arc<Cluster>,
-    slow_log: Arc<SlowLog>,
-    client: Client,
-    seen: Arc<Session>,
-    request: &ReadField,
-) -> Result<impl Future<Output = Completion> + use<>, Problem> {
-    let (id, field) = (request.id, FieldId::new(request.x, request.y).map_err(Problem::bad_request)?);
+pub fn field(connection: &Arc<Connection>, events: &mut Events, request: &ReadField) -> Result<(), Problem> {
+    let id = request.id;
+    let field = FieldId::new(request.x, request.y).map_err(Problem::bad_request)?;
     let options = viewport::level(request.read.as_deref())?.map_or_else(ReadOptions::usual, ReadOptions::at);
     let consistency = reads::consistency(options, request.sla.as_deref())?;
-    Ok(async move {
-        let caller = CallerRead {
-            client: &client,
-            meters: &cluster.slas,
-            session: Some(&seen),
-            query: client::Read::Field(field),
-        };
+    let reader = connection.clone();
+    spawn_read(connection, events, async move {
+        let Connection { shared, client, seen_at_hello, .. } = &*reader;
+        let query = client::Read::Field(field);
+        let caller = CallerRead { client, meters: &shared.cluster.slas, session: Some(seen_at_hello), query };
         let (read, timing) = Timing::of(pin!(caller.run(consistency, |asked| client.field(field, asked)))).await;
-        slow_log.record(Label { id: format_args!("{id}"), request: format_args!("ws field {field}") }, &timing);
+        shared.slow_log.record(Label { id: format_args!("{id}"), request: format_args!("ws field {field}") }, &timing);
 
         let seen = read.iter().map(|read| read.receipt).collect();
         let result = match read {
@@ -54,64 +49,81 @@ pub fn field(
     })
 }
 
-/// Cheers a field.
-pub fn cheer(player: Player, id: u32, (x, y): (u32, u32)) -> Result<impl Future<Output = Completion> + use<>, Problem> {
+/// Cheers a field, which counts as one of the player's commands.
+pub fn cheer(connection: &Connection, events: &mut Events, id: u32, (x, y): (u32, u32)) -> Result<(), Problem> {
+    let (player, _) = connection.require_player()?.clone();
+    connection.shared.limits.charge_commands(player.name(), 1)?;
     let field = FieldId::new(x, y).map_err(Problem::bad_request)?;
-    Ok(async move {
+    spawn_read(connection, events, async move {
         let answer = |cheered| FromGateway::Cheered { id, result: api_json::Cheered::new(field, &cheered) };
         completion(id, player.cheer(field).await.map(answer).map_err(Problem::from))
     })
 }
 
 /// Reads the cheers in a rectangle.
-pub fn cheers(
-    client: Client,
-    id: u32,
-    (x, y): (u32, u32),
-    (w, h): (u32, u32),
-) -> Result<impl Future<Output = Completion> + use<>, Problem> {
-    let rect = reads::rect(FieldId::new(x, y).map_err(Problem::bad_request)?, w, h)?;
-    Ok(async move {
+pub fn cheers(connection: &Connection, events: &mut Events, id: u32, area: Area) -> Result<(), Problem> {
+    connection.shared.limits.check_answers(connection.caller)?;
+    connection.allowance.cheer_reads.take(1).map_err(exceeded)?;
+    let rect = rect(area)?;
+    let client = connection.client.clone();
+    spawn_read(connection, events, async move {
         let read = client.cheers(rect, ReadOptions::eventual()).await.map_err(Problem::from);
-        completion(
-            id,
-            read.map(|(counts, receipts)| FromGateway::Cheers {
-                id,
-                result: api_json::CheersAnswer::new(&counts, &receipts),
-            }),
-        )
+        let result = read.map(|(counts, receipts)| api_json::CheersAnswer::new(&counts, &receipts));
+        completion(id, result.map(|result| FromGateway::Cheers { id, result }))
     })
 }
 
-/// Reads a page of events, with the message's token or else the connection's.
-pub fn events(
-    auth: Arc<Authenticator>,
-    queries: Arc<HistoryQueries>,
-    caller: CallerId,
-    (token, permit): (Option<Verified>, OwnedSemaphorePermit),
+/// Reads a page of the feed, with the message's token or else the connection's.
+pub fn feed(
+    connection: Arc<Connection>,
+    events: &mut Events,
+    token: Option<Verified>,
     request: ReadEvents,
-) -> impl Future<Output = Completion> {
+) -> Result<(), Problem> {
+    connection.shared.limits.check_answers(connection.caller)?;
+    connection.allowance.event_reads.take(1).map_err(exceeded)?;
+    let permit = connection.allowance.open_event_reads.clone().try_acquire_owned();
+    let permit = permit.map_err(|_| exceeded(EVENTS_RETRY_MS))?;
+    events.check_room(1)?;
+
     let id = request.id;
     let read = async move {
         let _permit = permit;
-        let area =
-            request.area.map(|(x, y, w, h)| reads::rect(FieldId::new(x, y).map_err(Problem::bad_request)?, w, h));
+        let Connection { shared, caller, .. } = &*connection;
         let filter = EventFilter::default()
-            .area(area.transpose()?)
+            .area(request.area.map(rect).transpose()?)
             .kinds(history::kinds(request.types.iter().map(String::as_str))?);
-        let filter = filter.player(queries.player(request.player.as_deref(), token.as_ref()).await?);
+        let filter = filter.player(shared.queries.player(request.player.as_deref(), token.as_ref()).await?);
         let mut query =
             history::query(filter, history::after(request.after.as_deref())?, request.limit, request.wait_ms)?;
         let token = match &request.token {
-            Some(given) => Some(auth.verify(given).await?),
+            Some(given) => Some(shared.auth.verify(given).await?),
             None => token,
         };
         if history::audience(token.as_ref())? != Audience::Trusted {
             query.limit = query.limit.min(MAX_UNTRUSTED_EVENTS);
         }
-        Ok(FromGateway::Events { id, result: queries.page(caller, token.as_ref(), query, false).await? })
+        Ok(FromGateway::Events { id, result: shared.queries.page(*caller, token.as_ref(), query, false).await? })
     };
-    async move { completion(id, read.await) }
+    // Long polls have a pool of their own, so this takes nothing from the caller's share of the reads.
+    events.spawn(read.map(move |result| completion(id, result)));
+    Ok(())
+}
+
+/// Runs `work` in its own task, within the caller's share of the reads.
+fn spawn_read(
+    connection: &Connection,
+    events: &mut Events,
+    work: impl Future<Output = Completion> + Send + 'static,
+) -> Result<(), Problem> {
+    events.check_room(1)?;
+    let permit = connection.shared.limits.begin_read(connection.caller)?;
+    events.spawn(work.inspect(|_| drop(permit)));
+    Ok(())
+}
+
+fn rect((x, y, w, h): Area) -> Result<Rect, Problem> {
+    reads::rect(FieldId::new(x, y).map_err(Problem::bad_request)?, w, h)
 }
 
 fn completion(id: u32, result: Result<FromGateway, Problem>) -> Completion {

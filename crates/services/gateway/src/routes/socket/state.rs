@@ -1,14 +1,15 @@
-//! What the sessions of all WebSockets share. A session passes each of its helpers only the part that the helper needs.
+//! What the sessions of all WebSockets share.
 
-use super::command_batch::BatchContext;
 use super::credential::TokenChecks;
 use super::tunnel::Tunnel;
 use crate::access::admission::Admission;
 use crate::access::limits::Limits;
 use crate::access::tokens::Authenticator;
 use crate::cluster::Cluster;
+use crate::cluster::idempotency::ReuseDetector;
 use crate::cluster::online_players::OnlinePlayers;
 use crate::cluster::peer_gateways::PeerGateways;
+use crate::game_server::GameServer;
 use crate::handover::Handover;
 use crate::history_queries::HistoryQueries;
 use crate::meters::Meters;
@@ -34,7 +35,9 @@ pub struct SocketState {
     pub cluster: Arc<Cluster>,
     pub auth: Arc<Authenticator>,
     pub limits: Arc<Limits>,
-    pub batches: Arc<BatchContext>,
+    pub game_server: Arc<GameServer>,
+    /// The numbers of commands are so many that they would evict the idempotency keys from a shared table.
+    pub request_numbers: ReuseDetector,
     pub queries: Arc<HistoryQueries>,
     pub tunnel: Arc<Tunnel>,
 

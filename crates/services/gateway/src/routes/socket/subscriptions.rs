@@ -1,5 +1,6 @@
 //! The shared documents and the channels that one connection follows.
 
+use super::allowance::{Allowance, exceeded};
 use super::events::{Event, Events};
 use super::follows::{self, Messages};
 use crate::declarations::{known_channel, known_collection};
@@ -7,7 +8,7 @@ use crate::protocol::messages::Listen;
 use crate::protocol::problem::{Kind, Problem};
 use client::Client;
 use futures_util::stream::{AbortHandle, StreamExt, abortable};
-use shares::{CallerId, Pool, RateLimit};
+use shares::{CallerId, Pool};
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -18,8 +19,6 @@ use world::{ChannelAddress, ChannelHolder, ChunkId, CollectionName, DocumentKey,
 
 /// The most documents, and the most channels.
 const MAX_FOLLOWED: usize = 16;
-/// Each new subscription costs the cluster a read.
-const NEW_PER_S: u32 = 16;
 
 pub struct Subscriptions {
     pool: Arc<Pool>,
@@ -27,7 +26,6 @@ pub struct Subscriptions {
     documents: BTreeMap<(CollectionName, DocumentKey), Subscription>,
     /// By the `id` of their `listen`.
     channels: BTreeMap<u32, Subscription>,
-    new: RateLimit,
 }
 
 /// Dropping it ends the messages, and returns the permit.
@@ -44,11 +42,17 @@ impl Drop for Subscription {
 
 impl Subscriptions {
     pub fn new(pool: Arc<Pool>, caller: CallerId) -> Self {
-        Self { pool, caller, documents: BTreeMap::new(), channels: BTreeMap::new(), new: RateLimit::new(NEW_PER_S) }
+        Self { pool, caller, documents: BTreeMap::new(), channels: BTreeMap::new() }
     }
 
     /// Follows these collections and keys, and no others. A refusal changes nothing.
-    pub fn follow(&mut self, client: &Client, named: &[(String, String)], events: &Events) -> Result<(), Problem> {
+    pub fn follow(
+        &mut self,
+        client: &Client,
+        named: &[(String, String)],
+        allowance: &Allowance,
+        events: &Events,
+    ) -> Result<(), Problem> {
         if named.len() > MAX_FOLLOWED {
             return Err(Problem::new(Kind::TooLarge, format!("a connection follows at most {MAX_FOLLOWED} documents")));
         }
@@ -62,7 +66,7 @@ impl Subscriptions {
 
         let new: Vec<_> = wanted.iter().copied().filter(|id| !self.documents.contains_key(id)).collect();
         if !new.is_empty() {
-            self.charge(u32::try_from(new.len()).unwrap_or(u32::MAX))?;
+            allowance.subscriptions.take(u32::try_from(new.len()).unwrap_or(u32::MAX)).map_err(exceeded)?;
         }
 
         let mut begun = BTreeMap::new();
@@ -77,7 +81,13 @@ impl Subscriptions {
     }
 
     /// Follows a channel, in place of the one that has had this `id`. A refusal changes nothing.
-    pub fn listen(&mut self, client: &Client, listen: &Listen, events: &Events) -> Result<(), Problem> {
+    pub fn listen(
+        &mut self,
+        client: &Client,
+        listen: &Listen,
+        allowance: &Allowance,
+        events: &Events,
+    ) -> Result<(), Problem> {
         if self.channels.len() >= MAX_FOLLOWED && !self.channels.contains_key(&listen.id) {
             return Err(Problem::new(
                 Kind::TooLarge,
@@ -85,7 +95,7 @@ impl Subscriptions {
             ));
         }
         let channel = address(&listen.channel, &client.rules())?;
-        self.charge(1)?;
+        allowance.subscriptions.take(1).map_err(exceeded)?;
 
         let followed = client.follow_channel(channel, listen.after, self.reader());
         let subscription = self.begin(follows::lines(listen.id, followed), events)?;
@@ -99,10 +109,6 @@ impl Subscriptions {
 
     fn reader(&self) -> Reader {
         if let CallerId::Player(player) = self.caller { Reader::Player(player) } else { Reader::Public }
-    }
-
-    fn charge(&mut self, count: u32) -> Result<(), Problem> {
-        self.new.take(count).map_err(|wait_ms| Problem::too_many("this connection", wait_ms))
     }
 
     fn begin(&self, messages: Messages, events: &Events) -> Result<Subscription, Problem> {

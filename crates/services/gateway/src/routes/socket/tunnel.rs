@@ -17,8 +17,6 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::timeout;
 
-/// The most requests of one socket whose responses have not been written. It bounds the memory for a client that does not read.
-pub const MAX_OPEN: usize = 8;
 /// A larger read would delay the land behind it, and HTTP compresses it.
 const MAX_READ_BYTES: usize = 64 << 10;
 
