@@ -29,4 +29,9 @@ impl Connection {
         let hint = "send a token with `hello`: `POST /v1/players` gives a new player one";
         self.player.as_ref().ok_or_else(|| Problem::new(Kind::NoToken, hint))
     }
+
+    /// The gateway's client for subscriptions.
+    pub fn watch_client(&self) -> Result<Client, Problem> {
+        self.shared.cluster.watch_link.try_client().ok_or_else(Problem::starting)
+    }
 }

@@ -1,11 +1,10 @@
-//! What a WebSocket session waits for besides its client and its mailbox.
+//! What a WebSocket session waits for besides its client, its topics and its land.
 //!
 //! Only a future that was woken is polled, so a message does not pay for the timers and signals that are idle.
 
 use super::allowance::exceeded;
-use super::follows::Messages;
 use super::wake_flag::WakeFlag;
-use crate::protocol::messages::{FromGateway, Pushed};
+use crate::protocol::messages::FromGateway;
 use crate::protocol::problem::Problem;
 use crate::server::log_context::LogContext;
 use futures_util::future::BoxFuture;
@@ -36,18 +35,12 @@ pub enum Event {
     Completed(Option<Box<Completion>>),
     /// A `request` message has its response; `None` if its task was cancelled.
     Responded(Option<Box<FromGateway>>),
-    /// A message that the client follows, and the later ones.
-    Pushed(Option<Pushed>, Messages),
     /// The client or the gateway may have been silent for too long.
     IdleCheck,
     /// The session's token may have become invalid.
     TokenCheck(watch::Receiver<u64>),
     /// The session's token has a successor.
     Renewed(Box<Issued>),
-    /// The client must give way to others, which need this resource.
-    Displaced(&'static str),
-    /// What the session has waited for no longer matters.
-    Nothing,
     /// A recovery has begun or ended.
     Recovery,
     /// The gateway will stop. The session ends at this time, or at once.
@@ -69,11 +62,6 @@ impl Events {
     pub fn add(&self, event: impl Future<Output = Event> + Send + 'static) {
         self.pending.push(Box::pin(event));
         self.woken.set();
-    }
-
-    /// Adds the next of these messages.
-    pub fn follow(&self, messages: Messages) {
-        self.add(messages.into_future().map(|(message, rest)| Event::Pushed(message, rest)));
     }
 
     /// Fails unless `count` more requests may be in flight.

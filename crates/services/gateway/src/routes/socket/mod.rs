@@ -12,7 +12,6 @@ mod hello;
 mod requests;
 mod session;
 mod state;
-mod subscriptions;
 mod tunnel;
 mod viewport;
 mod wake_flag;

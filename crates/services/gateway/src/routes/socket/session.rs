@@ -8,22 +8,23 @@ use super::close::{Close, CloseCode};
 use super::connection::Connection;
 use super::credential::Credential;
 use super::events::{Event, Events};
+use super::follows::Follows;
 use super::framing::{Socket, decode, deserialize};
 use super::state::SocketState;
-use super::subscriptions::Subscriptions;
 use super::viewport::Viewport;
-use super::{command_batch, follows, hello, requests};
+use super::{command_batch, hello, requests};
 use crate::access::admission::Arrival;
 use crate::access::answer_bytes::BYTES_PER_REQUEST;
 use crate::cluster::areas::Area;
 use crate::cluster::peer_gateways::PeerGateways;
 use crate::cluster::{commands, idempotency};
 use crate::handover::Handover;
-use crate::protocol::messages::{AREAS, Command, Each, FEATURES, FOLLOWS, FromGateway, PROTOCOL, ToGateway, Welcome};
+use crate::protocol::messages::{
+    AREAS, Command, Each, FEATURES, FOLLOWS, FromGateway, PROTOCOL, Pushed, ToGateway, Welcome,
+};
 use crate::protocol::problem::{Kind, Problem};
 use crate::server::http::ClientAddr;
 use bytes::Bytes;
-use client::Client;
 use futures_util::FutureExt;
 use hyper::upgrade::OnUpgrade;
 use live_views::{Delivery, ViewerId};
@@ -95,6 +96,7 @@ enum Step {
     /// `None` for a Ping or Pong frame.
     Receive(Option<Bytes>),
     React(Event),
+    Push(Pushed),
     Deliver(Delivery),
     Flush,
 }
@@ -103,8 +105,7 @@ struct Session {
     connection: Arc<Connection>,
     credential: Option<Credential>,
     viewport: Viewport,
-    /// Boxed, because most sessions follow none.
-    subscriptions: Option<Box<Subscriptions>>,
+    follows: Follows,
     events: Events,
     last_command: Instant,
     malformed: u32,
@@ -191,18 +192,13 @@ async fn handshake(
         seen_at_hello,
         new_rules: Notify::new(),
     };
+    let connection = Arc::new(connection);
 
-    let mut session = Box::new(Session {
-        viewport: Viewport::join(&connection, viewer, &hello, rules.version).await,
-        connection: Arc::new(connection),
-        credential,
-        subscriptions: None,
-        events,
-        last_command: Instant::now(),
-        malformed: 0,
-    });
-    session.follow_own(&hello.follows).await;
-    Ok((session, permit))
+    let viewport = Viewport::join(&connection, viewer, &hello, rules.version).await;
+    let follows = Follows::from_hello(&connection, &hello.follows).await;
+    let session =
+        Session { connection, credential, viewport, follows, events, last_command: Instant::now(), malformed: 0 };
+    Ok((Box::new(session), permit))
 }
 
 /// The events that end a session.
@@ -222,28 +218,13 @@ fn interruptions(
 }
 
 impl Session {
-    /// Subscribes to the player's own state and news, if the client follows them.
-    async fn follow_own(&mut self, words: &[String]) {
-        let is_followed = |word: &str| words.iter().any(|given| given == word);
-        let shared = &self.connection.shared;
-        let Some(name) = self.credential.as_ref().map(Credential::player) else { return };
-        if is_followed("news") {
-            self.events.follow(follows::news(shared.inboxes.open(&name)));
-        }
-        if is_followed("me")
-            && let Some(client) = shared.cluster.watch_link.client().await
-            && let Ok(player) = client.player(name.as_str())
-        {
-            self.events.follow(follows::me(client, &player, self.connection.clone()));
-        }
-    }
-
     async fn serve(&mut self, socket: &mut Socket) -> Result<Infallible, Close> {
         self.keep_alive(socket)?;
         loop {
             match poll_fn(|cx| self.poll_step(socket, cx)).await? {
                 Step::Receive(received) => self.receive(socket, received).await?,
                 Step::React(event) => self.react(socket, event).await?,
+                Step::Push(message) => self.queue_charged(socket, &message),
                 Step::Deliver(delivery) => self.viewport.deliver(&self.connection, socket, delivery).await?,
                 Step::Flush => socket.flush().await?,
             }
@@ -258,6 +239,8 @@ impl Session {
             Step::Flush
         } else if let Poll::Ready(Some(event)) = self.events.poll_next(cx) {
             Step::React(event)
+        } else if let Poll::Ready(message) = self.follows.poll_next(cx)? {
+            Step::Push(message)
         } else if let Poll::Ready(received) = socket.poll_next(cx)? {
             Step::Receive(received)
         } else if let Poll::Ready(delivery) = self.viewport.poll_next(cx)? {
@@ -319,12 +302,7 @@ impl Session {
                 self.queue_charged(socket, &completion.answer);
             }
             Event::Responded(Some(response)) => _ = socket.queue(&response),
-            Event::Pushed(Some(message), rest) => {
-                self.events.follow(rest);
-                self.queue_charged(socket, &message);
-            }
-            Event::Completed(None) | Event::Responded(None) | Event::Pushed(None, _) | Event::Nothing => {}
-            Event::Displaced(resource) => return Err(Close::displaced(resource)),
+            Event::Completed(None) | Event::Responded(None) => {}
             Event::IdleCheck => self.keep_alive(socket)?,
             Event::TokenCheck(gate_version) => {
                 if let Some(credential) = &mut self.credential {
@@ -352,7 +330,7 @@ impl Session {
 
     /// Handles a message; returns the answer if there is one at once.
     async fn handle(&mut self, decoded: ToGateway, now: Instant) -> Option<FromGateway> {
-        let Self { connection, events, .. } = self;
+        let Self { connection, follows, events, .. } = self;
         match decoded {
             ToGateway::Ping { id } => {
                 self.viewport.pinged(&connection.shared.hub).await;
@@ -374,23 +352,10 @@ impl Session {
                 request.id,
                 events.spawn_tunnelled(connection.shared.tunnel.clone().serve(request, connection.from)),
             ),
-            ToGateway::Follow(follow) => refused(
-                follow.id,
-                self.subscribe(|all, client, allowance, events| {
-                    all.follow(client, &follow.documents, allowance, events)
-                }),
-            ),
-            ToGateway::Listen(listen) => {
-                let allowed = connection.shared.limits.check_answers(connection.caller);
-                refused(
-                    listen.id,
-                    allowed.and_then(|()| {
-                        self.subscribe(|all, client, allowance, events| all.listen(client, &listen, allowance, events))
-                    }),
-                )
-            }
+            ToGateway::Follow(follow) => refused(follow.id, follows.follow(connection, &follow.documents)),
+            ToGateway::Listen(listen) => refused(listen.id, follows.listen(connection, &listen)),
             ToGateway::Unlisten { id } => {
-                self.subscriptions.as_mut()?.unlisten(id);
+                follows.unlisten(id);
                 None
             }
             ToGateway::Field(field) => refused(field.id, requests::field(connection, events, &field)),
@@ -401,16 +366,6 @@ impl Session {
                 refused(request.id, requests::feed(connection.clone(), events, token, request))
             }
         }
-    }
-
-    fn subscribe(
-        &mut self,
-        change: impl FnOnce(&mut Subscriptions, &Client, &Allowance, &Events) -> Result<(), Problem>,
-    ) -> Result<(), Problem> {
-        let Connection { shared, caller, .. } = &*self.connection;
-        let client = shared.cluster.watch_link.try_client().ok_or_else(Problem::starting)?;
-        let create = || Box::new(Subscriptions::new(shared.followed_documents.clone(), *caller));
-        change(self.subscriptions.get_or_insert_with(create), &client, &self.connection.allowance, &self.events)
     }
 
     fn submit(&mut self, each: &Each, now: Instant) -> Result<(), Problem> {
