@@ -3,6 +3,7 @@
 //! Only a future that was woken is polled, so a message does not pay for the timers and signals that are idle.
 
 use super::allowance::exceeded;
+use super::close::Close;
 use super::wake_flag::WakeFlag;
 use crate::protocol::messages::FromGateway;
 use crate::protocol::problem::Problem;
@@ -12,7 +13,6 @@ use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 use std::task::{Context, Poll, ready};
 use tokio::sync::{oneshot, watch};
-use tokio::time::Instant;
 use wire::Receipt;
 use wire::accounts::Issued;
 
@@ -41,10 +41,8 @@ pub enum Event {
     TokenCheck(watch::Receiver<u64>),
     /// The session's token has a successor.
     Renewed(Box<Issued>),
-    /// A recovery has begun or ended.
-    Recovery,
-    /// The gateway will stop. The session ends at this time, or at once.
-    Handover(Option<Instant>),
+    /// The gateway ends the session.
+    End(Box<Close>),
 }
 
 #[derive(Default)]

@@ -7,7 +7,7 @@ use super::close::{Close, CloseCode};
 use super::wake_flag::WakeFlag;
 use crate::access::answer_bytes::Unsent;
 use crate::protocol::messages::{MAX_MESSAGE, ToGateway};
-use crate::protocol::problem::Problem;
+use crate::protocol::problem::{Kind, Problem};
 use bytes::Bytes;
 use futures_util::{FutureExt, SinkExt, StreamExt};
 use hyper::upgrade::Upgraded;
@@ -16,6 +16,7 @@ use serde::Deserialize;
 use std::future::poll_fn;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
+use std::time::Duration;
 use tokio::io::AsyncWriteExt;
 use tokio::time::{Instant, Sleep};
 use tokio_tungstenite::WebSocketStream;
@@ -34,6 +35,8 @@ const USUAL_MESSAGE_BYTES: usize = 512;
 const MAX_DEPTH: usize = 256;
 /// The WebSocket protocol's limit.
 const MAX_CLOSE_REASON_BYTES: usize = 123;
+/// In three minutes, that is a ping every 45 s. Many proxies close a connection after 60 s of silence.
+const PINGS_PER_IDLE_TIMEOUT: u32 = 4;
 /// Tells the answer to our ping from a Pong frame that a client sends as its heartbeat.
 const PING_PAYLOAD: &[u8] = b"idle";
 
@@ -121,9 +124,19 @@ impl Socket {
         self.queue_frame(OpCode::Data(Data::Binary), write)
     }
 
-    pub fn queue_ping(&mut self) {
-        self.queue_frame(OpCode::Control(Control::Ping), |bytes| bytes.extend_from_slice(PING_PAYLOAD));
-        self.last_sent = Instant::now();
+    /// Fails if the client has been silent for too long, and pings if the gateway has. Returns when to check again, so that one timer
+    /// serves both, and traffic need not reset it.
+    pub fn keep_alive(&mut self, idle_timeout: Duration) -> Result<Instant, Close> {
+        if self.last_received.elapsed() >= idle_timeout {
+            let silent = format!("silent for {} s: clients must ping", idle_timeout.as_secs());
+            return Err(Close::refused(Problem::new(Kind::Late, silent)));
+        }
+        let interval = idle_timeout / PINGS_PER_IDLE_TIMEOUT;
+        if self.last_sent.elapsed() >= interval {
+            self.queue_frame(OpCode::Control(Control::Ping), |bytes| bytes.extend_from_slice(PING_PAYLOAD));
+            self.last_sent = Instant::now();
+        }
+        Ok((self.last_sent + interval).min(self.last_received + idle_timeout))
     }
 
     fn queue_frame(&mut self, opcode: OpCode, write: impl FnOnce(&mut Vec<u8>)) -> usize {
@@ -146,10 +159,6 @@ impl Socket {
 
     pub fn last_received(&self) -> Instant {
         self.last_received
-    }
-
-    pub fn last_sent(&self) -> Instant {
-        self.last_sent
     }
 
     pub fn has_queued(&self) -> bool {

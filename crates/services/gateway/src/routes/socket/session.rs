@@ -22,7 +22,7 @@ use crate::handover::Handover;
 use crate::protocol::messages::{
     AREAS, Command, Each, FEATURES, FOLLOWS, FromGateway, PROTOCOL, Pushed, ToGateway, Welcome,
 };
-use crate::protocol::problem::{Kind, Problem};
+use crate::protocol::problem::Problem;
 use crate::server::http::ClientAddr;
 use bytes::Bytes;
 use futures_util::FutureExt;
@@ -46,8 +46,6 @@ use world::FeatureLevel;
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 /// After this many malformed messages the connection is closed.
 const MAX_MALFORMED: u32 = 16;
-/// In three minutes, that is a ping every 45 s. Many proxies close a connection after 60 s of silence.
-const PINGS_PER_IDLE_TIMEOUT: u32 = 4;
 
 /// Serves one client until the client leaves, breaks the protocol, or the gateway stops.
 ///
@@ -137,7 +135,8 @@ async fn handshake(
         0 => shared.cluster.id.to_string(),
         count => format!("{}+{count}", shared.cluster.id),
     };
-    let mut events = interruptions(viewer, shared.handover.clone(), recoveries);
+    let mut events = Events::default();
+    events.add(interruption(viewer, shared.handover.clone(), recoveries).map(Box::new).map(Event::End));
     let mut credential = None;
     if let Some(token) = &hello.token {
         let verified = Credential::verify(&shared.token_checks, token, hello.renews, &mut events).await;
@@ -201,25 +200,23 @@ async fn handshake(
     Ok((Box::new(session), permit))
 }
 
-/// The events that end a session.
-fn interruptions(
+/// Waits until a recovery begins or ends, or until this socket has its turn in the handover of a gateway that stops.
+async fn interruption(
     viewer: ViewerId,
     mut handover: watch::Receiver<Option<Handover>>,
     mut recoveries: watch::Receiver<u32>,
-) -> Events {
-    let events = Events::default();
-    events.add(async move {
-        tokio::select! {
-            Ok(()) = recoveries.changed() => Event::Recovery,
-            turn = handover.wait_for(Option::is_some).map(|it| Some((*it.ok()?)?.turn_of(viewer.0))) => Event::Handover(turn),
-        }
-    });
-    events
+) -> Close {
+    let turn = tokio::select! {
+        Ok(()) = recoveries.changed() => return Close::unavailable(Problem::starting()),
+        turn = handover.wait_for(Option::is_some).map(|it| Some((*it.ok()?)?.turn_of(viewer.0))) => turn,
+    };
+    sleep_until(turn.unwrap_or_else(Instant::now)).await;
+    Close::with(CloseCode::Away, Problem::stopping())
 }
 
 impl Session {
     async fn serve(&mut self, socket: &mut Socket) -> Result<Infallible, Close> {
-        self.keep_alive(socket)?;
+        self.events.add(async { Event::IdleCheck });
         loop {
             match poll_fn(|cx| self.poll_step(socket, cx)).await? {
                 Step::Receive(received) => self.receive(socket, received).await?,
@@ -250,23 +247,6 @@ impl Session {
         } else {
             return Poll::Pending;
         }))
-    }
-
-    /// Fails if the client has been silent for too long, and pings if the gateway has. One timer serves both, and traffic does not reset it.
-    fn keep_alive(&self, socket: &mut Socket) -> Result<(), Close> {
-        let idle_timeout = self.connection.shared.idle_timeout;
-        if socket.last_received().elapsed() >= idle_timeout {
-            let silent = format!("silent for {} s: clients must ping", idle_timeout.as_secs());
-            return Err(Close::refused(Problem::new(Kind::Late, silent)));
-        }
-        let interval = idle_timeout / PINGS_PER_IDLE_TIMEOUT;
-        if socket.last_sent().elapsed() >= interval {
-            socket.queue_ping();
-        }
-
-        let next = (socket.last_sent() + interval).min(socket.last_received() + idle_timeout);
-        self.events.add(sleep_until(next).map(|()| Event::IdleCheck));
-        Ok(())
     }
 
     async fn receive(&mut self, socket: &mut Socket, received: Option<Bytes>) -> Result<(), Close> {
@@ -303,7 +283,10 @@ impl Session {
             }
             Event::Responded(Some(response)) => _ = socket.queue(&response),
             Event::Completed(None) | Event::Responded(None) => {}
-            Event::IdleCheck => self.keep_alive(socket)?,
+            Event::IdleCheck => {
+                let next = socket.keep_alive(self.connection.shared.idle_timeout)?;
+                self.events.add(sleep_until(next).map(|()| Event::IdleCheck));
+            }
             Event::TokenCheck(gate_version) => {
                 if let Some(credential) = &mut self.credential {
                     credential.check(gate_version, &self.events).map_err(Close::unauthenticated)?;
@@ -314,9 +297,7 @@ impl Session {
                     socket.queue(&credential.adopt(*issued).map_err(Close::unauthenticated)?);
                 }
             }
-            Event::Recovery => return Err(Close::unavailable(Problem::starting())),
-            Event::Handover(Some(turn)) => self.events.add(sleep_until(turn).map(|()| Event::Handover(None))),
-            Event::Handover(None) => return Err(Close::with(CloseCode::Away, Problem::stopping())),
+            Event::End(close) => return Err(*close),
         }
         Ok(())
     }
