@@ -14,7 +14,7 @@ use crate::game_server::GameServer;
 use crate::handover::Handover;
 use crate::history_queries::HistoryQueries;
 use crate::meters::Meters;
-use crate::routes::api::{ApiParts, CommandState};
+use crate::routes::api::ApiParts;
 use crate::routes::health::{OnceConnected, Readiness};
 use crate::routes::metrics::MetricsSource;
 use crate::routes::operator_auth::Operators;
@@ -73,8 +73,13 @@ pub fn wire(settings: &Settings, node: LocalNode, controls: &Controls, has_tls: 
     tokio::spawn(oidc.clone().review_providers(live.clone()));
 
     let game_server = Arc::new(GameServer::new(live.clone(), meters.clone(), tap.game_server));
-    let keys = IdempotencyKeys::new(tap.key_places);
-    let http_commands = Arc::new(HttpCommands::new(cluster.clone(), limits.clone(), game_server.clone(), keys));
+    let commands = Arc::new(HttpCommands {
+        cluster: cluster.clone(),
+        auth: auth.clone(),
+        limits: limits.clone(),
+        game_server: game_server.clone(),
+        idempotency_keys: IdempotencyKeys::new(tap.key_places),
+    });
 
     let stopping = controls.stop.subscribe();
     let queries = Arc::new(HistoryQueries::new(cluster.clone(), auth.clone(), tap.scarcity.clone(), stopping));
@@ -92,13 +97,7 @@ pub fn wire(settings: &Settings, node: LocalNode, controls: &Controls, has_tls: 
     );
 
     let operators = Arc::new(Operators::new(auth.clone(), cluster.link.clone(), live.clone()));
-    let commands = Arc::new(CommandState {
-        cluster: cluster.clone(),
-        auth: auth.clone(),
-        limits: limits.clone(),
-        http_commands: http_commands.clone(),
-    });
-    let api = ApiParts { cluster, auth, limits, accounts, oidc, http_commands, queries, operators, hub, commands };
+    let api = ApiParts { cluster, auth, limits, accounts, oidc, commands, queries, operators, hub };
     let current = live.clone();
     let readiness = Arc::new(OnceConnected {
         node: readiness,

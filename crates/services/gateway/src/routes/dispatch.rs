@@ -3,7 +3,7 @@
 //! These steps are not layers of the router, which clones and boxes each of its layers for every request. A command on one field, the
 //! most frequent request, skips the router altogether.
 
-use super::api::{ApiParts, CommandState, FieldCommand, play_routes};
+use super::api::{ApiParts, FieldCommand, play_routes};
 use super::health::Readiness;
 use super::metering::{self, ChargedTo};
 use super::middleware::Cors;
@@ -13,6 +13,7 @@ use crate::access::limits::Limits;
 use crate::access::tokens::Authenticator;
 use crate::protocol::problem::{Kind, Problem};
 use crate::server::http::{ClientAddr, Handler, close_after, is_long_poll};
+use crate::submission::http_commands::HttpCommands;
 use axum::Router;
 use axum::extract::Request;
 use axum::http::Method;
@@ -33,7 +34,7 @@ pub struct Dispatcher {
     pub known_services: Arc<KnownServices>,
     pub admission: Arc<Admission>,
     pub requests: metrics::Counter,
-    pub commands: Arc<CommandState>,
+    pub commands: Arc<HttpCommands>,
     pub router: Router,
     pub readiness: Arc<dyn Readiness>,
     pub settings: watch::Receiver<ReloadableSettings>,

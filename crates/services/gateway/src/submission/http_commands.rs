@@ -2,6 +2,7 @@
 
 use super::guards::{self, Decided};
 use crate::access::limits::Limits;
+use crate::access::tokens::Authenticator;
 use crate::cluster::idempotency::{self, IdempotencyKeys};
 use crate::cluster::{Cluster, commands};
 use crate::game_server::GameServer;
@@ -9,24 +10,16 @@ use crate::protocol::problem::Problem;
 use std::sync::Arc;
 use world::{Command, PlayerName};
 
-#[derive(Debug)]
+/// The parts that a command passes between an HTTP route and the cluster.
 pub struct HttpCommands {
-    pub(super) cluster: Arc<Cluster>,
-    pub(super) limits: Arc<Limits>,
-    pub(super) game_server: Arc<GameServer>,
-    pub(super) idempotency_keys: IdempotencyKeys,
+    pub cluster: Arc<Cluster>,
+    pub auth: Arc<Authenticator>,
+    pub limits: Arc<Limits>,
+    pub game_server: Arc<GameServer>,
+    pub idempotency_keys: IdempotencyKeys,
 }
 
 impl HttpCommands {
-    pub fn new(
-        cluster: Arc<Cluster>,
-        limits: Arc<Limits>,
-        game_server: Arc<GameServer>,
-        idempotency_keys: IdempotencyKeys,
-    ) -> Self {
-        Self { cluster, limits, game_server, idempotency_keys }
-    }
-
     /// Binds an `Idempotency-Key` to the command as it was `requested`, and returns the key's request number.
     pub async fn claim_key(
         &self,

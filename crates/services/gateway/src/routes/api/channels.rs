@@ -1,7 +1,6 @@
 //! Reads the channel on a chunk, a key or a player, and posts, reports and removes its lines. One handler serves all kinds of holder.
 
 use super::changes::rejected_change;
-use super::commands::CommandState;
 use super::documents::reader;
 use super::extract::{Body, IdempotencyKey, PathParam, QueryParams, ReadParams};
 use super::keyed::PlayerPath;
@@ -16,6 +15,7 @@ use crate::cluster::Cluster;
 use crate::declarations::known_channel;
 use crate::protocol::problem::{Details, Kind, Problem};
 use crate::submission::guards::Decided;
+use crate::submission::http_commands::HttpCommands;
 use api_json::{JsonValue, LineAnswer, LinesAnswer, Refusal, escapes};
 use auth::{Permission, Subject};
 use axum::extract::{FromRef, FromRequestParts, Path, State};
@@ -174,7 +174,7 @@ pub async fn read(
     )
 )]
 pub async fn post(
-    State(state): State<Arc<CommandState>>,
+    State(state): State<Arc<HttpCommands>>,
     Target { channel, rules, .. }: Target,
     caller: Caller,
     IdempotencyKey(key): IdempotencyKey,
@@ -197,7 +197,7 @@ pub async fn post(
     let (result, message) = if let Subject::Player(player) = caller.verified.subject {
         state.limits.charge_payload(player, post.value.bytes())?;
         let Decided { result, message } =
-            state.http_commands.submit_once(player, key.as_deref(), Command::Post(Box::new(post))).await?;
+            state.submit_once(player, key.as_deref(), Command::Post(Box::new(post))).await?;
         (result.and_then(Posted::try_from), message)
     } else {
         caller.require(Permission::Write)?;
@@ -224,7 +224,7 @@ pub async fn post(
     )
 )]
 pub async fn report(
-    State(state): State<Arc<CommandState>>,
+    State(state): State<Arc<HttpCommands>>,
     Target { channel, number, .. }: Target,
     headers: HeaderMap,
     session: ClientSession,
@@ -233,7 +233,7 @@ pub async fn report(
     state.limits.charge_commands(player, 1)?;
 
     let command = Command::ReportLine(Box::new(LineId { channel, number }));
-    match state.http_commands.submit_once(player, None, command).await?.result {
+    match state.submit_once(player, None, command).await?.result {
         Ok(reply) => {
             let answer = LineAnswer::reported(number, &reply.receipt);
             Ok(session.attach(no_store(StatusCode::OK, &answer), &reply.receipts))

@@ -4,9 +4,7 @@ use super::extract::{Body, Field, IdempotencyKey, RawBody, invalid_body};
 use super::responses::{CommonErrors, PlayerErrors, no_store, refused};
 use super::session::ClientSession;
 use super::state::ApiState;
-use crate::access::limits::Limits;
-use crate::access::tokens::Authenticator;
-use crate::cluster::{Cluster, commands};
+use crate::cluster::commands;
 use crate::protocol::problem::{Details, Problem};
 use crate::submission::guards::Decided;
 use crate::submission::http_commands::HttpCommands;
@@ -30,18 +28,10 @@ use world::{FieldId, Verb};
 /// Stands for the verb in the OpenAPI document until [`Verbs`] expands it.
 const VERB_PLACEHOLDER: &str = "{verb}";
 
-/// What the routes of commands can reach.
-pub struct CommandState {
-    pub cluster: Arc<Cluster>,
-    pub auth: Arc<Authenticator>,
-    pub limits: Arc<Limits>,
-    pub http_commands: Arc<HttpCommands>,
-}
-
 /// A route for each verb.
 pub fn routes(router: Router<ApiState>) -> Router<ApiState> {
     Verb::ALL.iter().fold(router, |router, &verb| {
-        let one = move |State(state): State<Arc<CommandState>>, Field(field), request| async move {
+        let one = move |State(state): State<Arc<HttpCommands>>, Field(field), request| async move {
             FieldCommand { verb, field }.respond(&state, request).await
         };
         let many = move |state, headers, key, body| submit_each(verb, state, headers, key, body);
@@ -67,7 +57,7 @@ impl FieldCommand {
         Some(Self { verb: verb.parse().ok()?, field: FieldId::new(number(x)?, number(y)?).ok()? })
     }
 
-    pub fn respond(self, state: &CommandState, request: Request) -> impl Future<Output = Response> {
+    pub fn respond(self, state: &HttpCommands, request: Request) -> impl Future<Output = Response> {
         let (head, body) = request.into_parts();
         submit(state, self, head.headers, body).map(IntoResponse::into_response)
     }
@@ -98,7 +88,7 @@ fn path_of_many(verb: &str) -> String {
     security(("token" = []))
 )]
 async fn submit(
-    state: &CommandState,
+    state: &HttpCommands,
     target: FieldCommand,
     headers: HeaderMap,
     body: axum::body::Body,
@@ -116,7 +106,7 @@ async fn submit(
     let command = commands::parse(verb, field, &arguments(verb, body, takes_version)?, &rules)?;
     state.limits.charge_commands(player, 1)?;
 
-    let Decided { result, message } = state.http_commands.submit_once(player, key.as_deref(), command).await?;
+    let Decided { result, message } = state.submit_once(player, key.as_deref(), command).await?;
     let response = match &result {
         Ok(reply) => no_store(StatusCode::OK, &api_json::Done::new(reply, &rules)?),
         Err(error) => {
@@ -144,7 +134,7 @@ async fn submit(
 )]
 async fn submit_each(
     verb: Verb,
-    State(state): State<Arc<CommandState>>,
+    State(state): State<Arc<HttpCommands>>,
     headers: HeaderMap,
     (IdempotencyKey(key), session): (IdempotencyKey, ClientSession),
     Body(mut body): Body<BTreeMap<String, Tree>>,
@@ -157,7 +147,7 @@ async fn submit_each(
     let commands = fields.into_iter().map(|field| commands::parse(verb, field, &arguments, &rules));
     let commands = commands.collect::<Result<Vec<_>, _>>()?;
     state.limits.charge_commands(player, commands.len())?;
-    let decided = state.http_commands.submit_each(player, commands, key.as_deref()).await?;
+    let decided = state.submit_each(player, commands, key.as_deref()).await?;
 
     let receipts: Vec<_> = decided.iter().flat_map(|it| commands::receipts(&it.result)).copied().collect();
     let answer = api_json::Each::new(decided.iter().map(|it| (&it.result, it.message.as_deref())), &rules);

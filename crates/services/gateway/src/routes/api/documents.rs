@@ -2,7 +2,6 @@
 //! holder.
 
 use super::changes::{check, rejected_change};
-use super::commands::CommandState;
 use super::extract::{self, Body, IdempotencyKey, PathParam, QueryParams, ReadParams};
 use super::players::parse_name;
 use super::preconditions::{self, Preconditions, tagged};
@@ -17,6 +16,7 @@ use crate::cluster::commands::submission;
 use crate::declarations::known_collection;
 use crate::protocol::problem::{Details, Kind, Problem};
 use crate::server::http::ClientAddr;
+use crate::submission::http_commands::HttpCommands;
 use api_json::{DocumentAnswer, DocumentEdit, DocumentList, escapes};
 use auth::{Permission, Subject};
 use axum::Extension;
@@ -165,7 +165,7 @@ pub async fn read(
     )
 )]
 pub async fn write(
-    State(state): State<Arc<CommandState>>,
+    State(state): State<Arc<HttpCommands>>,
     (target, caller): (Target, Caller),
     (IdempotencyKey(key), session): (IdempotencyKey, ClientSession),
     conditions: Preconditions,
@@ -194,7 +194,7 @@ pub async fn write(
     )
 )]
 pub async fn remove(
-    State(state): State<Arc<CommandState>>,
+    State(state): State<Arc<HttpCommands>>,
     (target, caller): (Target, Caller),
     (IdempotencyKey(key), session): (IdempotencyKey, ClientSession),
     conditions: Preconditions,
@@ -243,7 +243,7 @@ pub(super) async fn reader(auth: &Authenticator, headers: &HeaderMap) -> Result<
 
 /// An owner's edit is a command, and anybody else's is a keyed change.
 async fn submit(
-    state: &CommandState,
+    state: &HttpCommands,
     caller: &Caller,
     holder: Holder,
     edit: Edit,
@@ -273,10 +273,7 @@ async fn submit(
         Subject::Player(own) if holder.key().is_none() && player.is_none_or(|player| player == own) => {
             state.limits.charge_payload(own, requested.bytes())?;
             // The key must not depend on a version that was read here: a retry reads another, and the caller may not know it.
-            let numbered = state
-                .http_commands
-                .claim_key(&client, own, key.as_deref(), &Command::Edit(Box::new(requested)))
-                .await?;
+            let numbered = state.claim_key(&client, own, key.as_deref(), &Command::Edit(Box::new(requested))).await?;
             let command = Command::Edit(Box::new(conditional.await?));
             client.player(own.as_str())?.submit(submission(command, numbered)).await.and_then(ChangeReply::try_from)
         }

@@ -61,7 +61,7 @@ use axum::Router;
 use axum::middleware::from_fn_with_state;
 use axum::routing::{delete, get, post};
 
-pub use commands::{CommandState, FieldCommand};
+pub use commands::FieldCommand;
 pub use openapi::document;
 pub use session::SESSION;
 pub use state::ApiParts;

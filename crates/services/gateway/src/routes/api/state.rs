@@ -1,6 +1,5 @@
 //! The parts of the gateway that a handler can ask for. A handler names each as a `State` argument, so its signature shows what it touches.
 
-use super::commands::CommandState;
 use crate::access::limits::Limits;
 use crate::access::tokens::Authenticator;
 use crate::accounts::Accounts;
@@ -44,9 +43,8 @@ parts! {
     limits: Arc<Limits>,
     accounts: Arc<Accounts>,
     oidc: Arc<RelyingParty>,
-    http_commands: Arc<HttpCommands>,
+    commands: Arc<HttpCommands>,
     queries: Arc<HistoryQueries>,
     operators: Arc<Operators>,
     hub: Hub,
-    commands: Arc<CommandState>,
 }

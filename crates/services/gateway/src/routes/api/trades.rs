@@ -1,6 +1,5 @@
 //! `/v1/trades`: offers, accepts, declines and lists trades between players.
 
-use super::commands::CommandState;
 use super::extract::{Body, IdempotencyKey, PathParam};
 use super::responses::{CommonErrors, PlayerErrors, no_store, refused};
 use super::session::ClientSession;
@@ -9,6 +8,7 @@ use crate::cluster::Cluster;
 use crate::cluster::commands::receipts;
 use crate::protocol::problem::{Details, Problem};
 use crate::submission::guards::Decided;
+use crate::submission::http_commands::HttpCommands;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
@@ -56,7 +56,7 @@ pub struct NewTrade {
     security(("token" = []))
 )]
 pub async fn offer(
-    State(state): State<Arc<CommandState>>,
+    State(state): State<Arc<HttpCommands>>,
     headers: HeaderMap,
     (IdempotencyKey(key), session): (IdempotencyKey, ClientSession),
     Body(body): Body<NewTrade>,
@@ -88,7 +88,7 @@ pub async fn offer(
     security(("token" = []))
 )]
 pub async fn accept(
-    State(state): State<Arc<CommandState>>,
+    State(state): State<Arc<HttpCommands>>,
     headers: HeaderMap,
     (IdempotencyKey(key), session): (IdempotencyKey, ClientSession),
     PathParam(trade): PathParam,
@@ -114,7 +114,7 @@ pub async fn accept(
     security(("token" = []))
 )]
 pub async fn decline(
-    State(state): State<Arc<CommandState>>,
+    State(state): State<Arc<HttpCommands>>,
     headers: HeaderMap,
     (IdempotencyKey(key), session): (IdempotencyKey, ClientSession),
     PathParam(trade): PathParam,
@@ -151,7 +151,7 @@ pub async fn list(
 }
 
 async fn bargain(
-    state: &CommandState,
+    state: &HttpCommands,
     player: PlayerName,
     key: Option<&str>,
     session: ClientSession,
@@ -165,7 +165,7 @@ async fn bargain(
     }
     state.limits.charge_commands(player, TRADE_COST)?;
 
-    let Decided { mut result, message } = state.http_commands.submit_once(player, key, wanted.clone().into()).await?;
+    let Decided { mut result, message } = state.submit_once(player, key, wanted.clone().into()).await?;
     if let Ok(reply) = &mut result {
         state.auth.redaction().outcome(&mut reply.outcome);
     }
