@@ -1,4 +1,16 @@
 //! The WebSocket route: checks and upgrades a connection. `docs/protocol.md` describes the messages.
+//!
+//! | module | contents |
+//! |---|---|
+//! | `session` | the task of one connection: the handshake, and the loop that drives the parts below |
+//! | `state`, `connection` | what all sessions share; what the parts of one session share |
+//! | `framing`, `hello`, `close` | reading and writing messages; the first message; the reasons to end |
+//! | `allowance` | the connection's rate limits |
+//! | `credential` | checks and renews the token |
+//! | `command_batch`, `requests`, `tunnel` | commands; reads and cheers; requests of the HTTP API |
+//! | `follows` | the topics that are pushed to the client |
+//! | `viewport` | the land that is pushed to the client |
+//! | `events`, `wake_flag` | the answers and timers that a session waits for; polling only what was woken |
 
 mod allowance;
 mod close;
