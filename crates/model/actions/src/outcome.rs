@@ -156,52 +156,36 @@ impl ActionRejection {
 
     /// The stable word that scripts see as `reason`.
     pub fn reason(self) -> &'static str {
-        match self {
-            Self::KeyReused => "key_reused",
-            Self::NoSuchPlayer(_) => "no_such_player",
-            Self::Deleted(_) => "deleted",
-            Self::TooFewAcorns(_) => "too_few_acorns",
-            Self::WalletFull(_) => "wallet_full",
-            Self::NotOwned(_) => "not_owned",
-            Self::NothingPlanted(_) => "nothing_planted",
-            Self::FieldChanged(..) => "field_changed",
-            Self::BeingTraded(_) => "being_traded",
-            Self::JournalFull => "journal_full",
-            Self::NameTaken(_) => "name_taken",
-            Self::TooManyLinks(_) => "too_many_links",
-            Self::Revoked => "revoked",
-            Self::NoSuchOrder => "no_such_order",
-            Self::OrderUnfinished(_) => "order_unfinished",
-            Self::TooManyBlocked => "too_many_blocked",
-            Self::CampStays(_) => "camp_stays",
-            Self::NotScheduled(_) => "not_scheduled",
-            Self::Unlinking(_) => "unlinking",
-            Self::Change(rejection) => rejection.reason(),
-        }
+        self.declaration().0
     }
 
     /// The player concerned, and the acorns in the wallet if they matter.
     pub fn player(self) -> Option<(PlayerName, Option<Acorns>)> {
+        self.declaration().1
+    }
+
+    fn declaration(self) -> (&'static str, Option<(PlayerName, Option<Acorns>)>) {
         match self {
-            Self::NoSuchPlayer(player)
-            | Self::Deleted(player)
-            | Self::NameTaken(player)
-            | Self::NotScheduled(player)
-            | Self::Unlinking(player)
-            | Self::TooManyLinks(player) => Some((player, None)),
-            Self::TooFewAcorns(wallet) | Self::WalletFull(wallet) => Some((wallet.name, Some(wallet.acorns))),
-            Self::KeyReused
-            | Self::NotOwned(_)
-            | Self::NothingPlanted(_)
-            | Self::FieldChanged(..)
-            | Self::BeingTraded(_)
-            | Self::JournalFull
-            | Self::NoSuchOrder
-            | Self::OrderUnfinished(_)
-            | Self::TooManyBlocked
-            | Self::CampStays(_)
-            | Self::Change(_)
-            | Self::Revoked => None,
+            Self::KeyReused => ("key_reused", None),
+            Self::NoSuchPlayer(player) => ("no_such_player", Some((player, None))),
+            Self::Deleted(player) => ("deleted", Some((player, None))),
+            Self::TooFewAcorns(wallet) => ("too_few_acorns", Some((wallet.name, Some(wallet.acorns)))),
+            Self::WalletFull(wallet) => ("wallet_full", Some((wallet.name, Some(wallet.acorns)))),
+            Self::NotOwned(_) => ("not_owned", None),
+            Self::NothingPlanted(_) => ("nothing_planted", None),
+            Self::FieldChanged(..) => ("field_changed", None),
+            Self::BeingTraded(_) => ("being_traded", None),
+            Self::JournalFull => ("journal_full", None),
+            Self::NameTaken(player) => ("name_taken", Some((player, None))),
+            Self::TooManyLinks(player) => ("too_many_links", Some((player, None))),
+            Self::Revoked => ("revoked", None),
+            Self::NoSuchOrder => ("no_such_order", None),
+            Self::OrderUnfinished(_) => ("order_unfinished", None),
+            Self::TooManyBlocked => ("too_many_blocked", None),
+            Self::CampStays(_) => ("camp_stays", None),
+            Self::NotScheduled(player) => ("not_scheduled", Some((player, None))),
+            Self::Unlinking(player) => ("unlinking", Some((player, None))),
+            Self::Change(rejection) => (rejection.reason(), None),
         }
     }
 }

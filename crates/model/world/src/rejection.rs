@@ -4,7 +4,8 @@ use crate::channel::{ChannelKind, ChannelName};
 use crate::rules::logic::HolderKind;
 use crate::trade::Odd;
 use crate::{
-    Acorns, Boost, BuildingId, CollectionName, CropId, FieldId, Millis, PlayerName, Terrain, TradeId, TradeState,
+    Acorns, Boost, BuildingId, CollectionName, CropId, FeatureLevel, FieldId, Millis, PlayerName, Terrain, TradeId,
+    TradeState,
 };
 use serde::{Deserialize, Serialize};
 
@@ -458,126 +459,82 @@ impl Rejection {
 
     /// The stable word that scripts see as `reason`.
     pub fn reason(&self) -> &'static str {
-        match self {
-            Self::AlreadyOwned { .. } => "already_owned",
-            Self::NotClaimable { .. } => "not_claimable",
-            Self::TooManyInChunk { .. } => "too_many_in_chunk",
-            Self::NotOwner { .. } => "not_owner",
-            Self::AlreadyPlanted { .. } => "already_planted",
-            Self::NothingPlanted { .. } => "nothing_planted",
-            Self::AlreadyTended { .. } => "already_tended",
-            Self::NotRipe { .. } => "not_ripe",
-            Self::Ripe { .. } => "ripe",
-            Self::WrongTerrain { .. } => "wrong_terrain",
-            Self::AlreadyBuilt { .. } => "already_built",
-            Self::Unknown { .. } => "unknown",
-            Self::PriceTooHigh { .. } => "price_too_high",
-            Self::NotForSale { .. } => "not_for_sale",
-            Self::CostsMore { .. } => "costs_more",
-            Self::TooFewAcorns { .. } => "too_few_acorns",
-            Self::TooManyErrands { .. } => "too_many_errands",
-            Self::NoSuchPlayer { .. } => "no_such_player",
-            Self::NoSuchTrade { .. } => "no_such_trade",
-            Self::TradeEnded { .. } => "trade_ended",
-            Self::TooLate { .. } | Self::Unreached => "too_late",
-            Self::BeingTraded { .. } => "being_traded",
-            Self::Unanswered { .. } => "unanswered",
-            Self::TooManyTrades { .. } => "too_many_trades",
-            Self::OddTrade(_) => "odd_trade",
-            Self::NoCamp { .. } => "no_camp",
-            Self::Reserved { .. } => "reserved",
-            Self::CampStays { .. } => "camp_stays",
-            Self::TooManyCamps { .. } => "too_many_camps",
-            Self::Locked { .. } => "locked",
-            Self::NeedsBuilding { .. } => "needs_building",
-            Self::Retired { .. } => "retired",
-            Self::StartingAcorns { .. } => "starting_acorns",
-            Self::Blocked { .. } | Self::AuthorBlocked { .. } => "blocked",
-            Self::FieldChanged { .. } | Self::StaleField { .. } => "field_changed",
-            Self::NoSuchCollection { .. } => "no_such_collection",
-            Self::Forbidden { .. } | Self::ChannelForbidden { .. } => "forbidden",
-            Self::NoSuchChannel { .. } => "no_such_channel",
-            Self::LineTooLarge { .. } => "line_too_large",
-            Self::NoSuchLine { .. } => "no_such_line",
-            Self::NotAnInteger { .. } => "not_an_integer",
-            Self::OutOfRange { .. } => "out_of_range",
-            Self::WalletFull { .. } => "wallet_full",
-            Self::DocumentTooLarge { .. } => "document_too_large",
-            Self::StaleVersion { .. } => "stale_version",
-            Self::Busy { .. } | Self::Retry => "busy",
-            Self::SamePlayer { .. } => "same_player",
-            Self::BoostTooHigh { .. } => "boost_too_high",
-            Self::GrantTooHigh { .. } => "grant_too_high",
-            Self::Refused => "refused",
-            Self::GuardSilent => "guard_silent",
-            Self::NoVerdict => "no_verdict",
-            Self::SaleSuspended { .. } | Self::OfferSuspended { .. } | Self::PlayerSuspended { .. } => "suspended",
-        }
+        self.declaration().0
+    }
+
+    /// The feature level that the rejection came with.
+    pub fn since(&self) -> FeatureLevel {
+        FeatureLevel(self.declaration().1)
     }
 
     /// The field that the rejection is about, if it is about one.
     pub fn field(&self) -> Option<FieldId> {
+        self.declaration().2
+    }
+
+    /// The rejection's row: its reason, its feature level and its field.
+    fn declaration(&self) -> (&'static str, u32, Option<FieldId>) {
         match *self {
-            Self::AlreadyOwned { field, .. }
-            | Self::NotClaimable { field, .. }
-            | Self::TooManyInChunk { field, .. }
-            | Self::NotOwner { field, .. }
-            | Self::AlreadyPlanted { field, .. }
-            | Self::NothingPlanted { field }
-            | Self::AlreadyTended { field }
-            | Self::NotRipe { field, .. }
-            | Self::Ripe { field }
-            | Self::WrongTerrain { field, .. }
-            | Self::AlreadyBuilt { field, .. }
-            | Self::NeedsBuilding { field, .. }
-            | Self::NotForSale { field, .. }
-            | Self::CostsMore { field, .. }
-            | Self::NoCamp { field, .. }
-            | Self::Reserved { field, .. }
-            | Self::CampStays { field }
-            | Self::TooManyCamps { field }
-            | Self::FieldChanged { field, .. }
-            | Self::SaleSuspended { field, .. }
-            | Self::StaleField { field, .. }
-            | Self::BoostTooHigh { field, .. }
-            | Self::TooLate { field }
-            | Self::BeingTraded { field } => Some(field),
-            Self::Unknown { .. }
-            | Self::PriceTooHigh { .. }
-            | Self::TooFewAcorns { .. }
-            | Self::TooManyErrands { .. }
-            | Self::NoSuchPlayer { .. }
-            | Self::NoSuchTrade { .. }
-            | Self::TradeEnded { .. }
-            | Self::Unanswered { .. }
-            | Self::TooManyTrades { .. }
-            | Self::Locked { .. }
-            | Self::Retired { .. }
-            | Self::StartingAcorns { .. }
-            | Self::Blocked { .. }
-            | Self::OfferSuspended { .. }
-            | Self::NoSuchCollection { .. }
-            | Self::Forbidden { .. }
-            | Self::DocumentTooLarge { .. }
-            | Self::StaleVersion { .. }
-            | Self::Busy { .. }
-            | Self::GrantTooHigh { .. }
-            | Self::Refused
-            | Self::GuardSilent
-            | Self::NoVerdict
-            | Self::Unreached
-            | Self::SamePlayer { .. }
-            | Self::PlayerSuspended { .. }
-            | Self::Retry
-            | Self::NoSuchChannel { .. }
-            | Self::ChannelForbidden { .. }
-            | Self::LineTooLarge { .. }
-            | Self::NoSuchLine { .. }
-            | Self::NotAnInteger { .. }
-            | Self::OutOfRange { .. }
-            | Self::WalletFull { .. }
-            | Self::AuthorBlocked { .. }
-            | Self::OddTrade(_) => None,
+            Self::AlreadyOwned { field, .. } => ("already_owned", 1, Some(field)),
+            Self::NotClaimable { field, .. } => ("not_claimable", 1, Some(field)),
+            Self::TooManyInChunk { field, .. } => ("too_many_in_chunk", 1, Some(field)),
+            Self::NotOwner { field, .. } => ("not_owner", 1, Some(field)),
+            Self::AlreadyPlanted { field, .. } => ("already_planted", 1, Some(field)),
+            Self::NothingPlanted { field } => ("nothing_planted", 1, Some(field)),
+            Self::AlreadyTended { field } => ("already_tended", 1, Some(field)),
+            Self::NotRipe { field, .. } => ("not_ripe", 1, Some(field)),
+            Self::Ripe { field } => ("ripe", 1, Some(field)),
+            Self::WrongTerrain { field, .. } => ("wrong_terrain", 1, Some(field)),
+            Self::AlreadyBuilt { field, .. } => ("already_built", 1, Some(field)),
+            Self::Unknown { .. } => ("unknown", 1, None),
+            Self::PriceTooHigh { .. } => ("price_too_high", 1, None),
+            Self::NotForSale { field, .. } => ("not_for_sale", 2, Some(field)),
+            Self::CostsMore { field, .. } => ("costs_more", 2, Some(field)),
+            Self::TooFewAcorns { .. } => ("too_few_acorns", 2, None),
+            Self::TooManyErrands { .. } => ("too_many_errands", 2, None),
+            Self::NoSuchPlayer { .. } => ("no_such_player", 2, None),
+            Self::NoSuchTrade { .. } => ("no_such_trade", 2, None),
+            Self::TradeEnded { .. } => ("trade_ended", 2, None),
+            Self::TooLate { field } => ("too_late", 2, Some(field)),
+            Self::BeingTraded { field } => ("being_traded", 2, Some(field)),
+            Self::Unanswered { .. } => ("unanswered", 2, None),
+            Self::TooManyTrades { .. } => ("too_many_trades", 2, None),
+            Self::OddTrade(_) => ("odd_trade", 2, None),
+            Self::NoCamp { field, .. } => ("no_camp", 4, Some(field)),
+            Self::Reserved { field, .. } => ("reserved", 4, Some(field)),
+            Self::CampStays { field } => ("camp_stays", 4, Some(field)),
+            Self::TooManyCamps { field } => ("too_many_camps", 4, Some(field)),
+            Self::Locked { .. } => ("locked", 4, None),
+            Self::NeedsBuilding { field, .. } => ("needs_building", 4, Some(field)),
+            Self::Retired { .. } => ("retired", 4, None),
+            Self::StartingAcorns { .. } => ("starting_acorns", 4, None),
+            Self::Blocked { .. } => ("blocked", 4, None),
+            Self::FieldChanged { field, .. } | Self::StaleField { field, .. } => ("field_changed", 4, Some(field)),
+            Self::NoSuchCollection { on: HolderKind::Key, .. } => ("no_such_collection", 5, None),
+            Self::NoSuchCollection { .. } => ("no_such_collection", 4, None),
+            Self::Forbidden { .. } => ("forbidden", 4, None),
+            Self::DocumentTooLarge { .. } => ("document_too_large", 4, None),
+            Self::StaleVersion { .. } => ("stale_version", 4, None),
+            Self::Busy { .. } => ("busy", 4, None),
+            Self::GrantTooHigh { .. } => ("grant_too_high", 4, None),
+            Self::Refused => ("refused", 4, None),
+            Self::GuardSilent => ("guard_silent", 4, None),
+            Self::NoVerdict => ("no_verdict", 4, None),
+            Self::SaleSuspended { field, .. } => ("suspended", 4, Some(field)),
+            Self::OfferSuspended { .. } => ("suspended", 4, None),
+            Self::Unreached => ("too_late", 5, None),
+            Self::Retry => ("busy", 5, None),
+            Self::SamePlayer { .. } => ("same_player", 5, None),
+            Self::BoostTooHigh { field, .. } => ("boost_too_high", 5, Some(field)),
+            Self::PlayerSuspended { .. } => ("suspended", 5, None),
+            Self::AuthorBlocked { .. } => ("blocked", 6, None),
+            Self::ChannelForbidden { .. } => ("forbidden", 6, None),
+            Self::NoSuchChannel { .. } => ("no_such_channel", 6, None),
+            Self::LineTooLarge { .. } => ("line_too_large", 6, None),
+            Self::NoSuchLine { .. } => ("no_such_line", 6, None),
+            Self::NotAnInteger { .. } => ("not_an_integer", 6, None),
+            Self::OutOfRange { .. } => ("out_of_range", 6, None),
+            Self::WalletFull { .. } => ("wallet_full", 6, None),
         }
     }
 }
