@@ -47,9 +47,14 @@ impl Crowd {
             let mut who = self.newcomer(number);
             let is_new = requester.prepare(&mut who, operator, &homes).await?;
             self.remember(&who);
-            Ok(u32::from(is_new))
+            Ok(is_new.then_some(who.token))
         });
-        Ok(settled.await?.into_iter().sum())
+        let newcomers = settled.await?.into_iter().flatten();
+
+        // A later run finds the homes in the estate index, which lags behind a claim. It would settle an unlisted player again.
+        let listed =
+            self.in_parallel(newcomers, async |requester, token| requester.wait_for_index(&Player::new(token)).await);
+        Ok(u32::try_from(listed.await?.len())?)
     }
 
     /// Compares the versions of the fields with the commands that were acknowledged.
@@ -131,11 +136,25 @@ impl Requester<'_> {
         Err(NoAnswer(format!("{} cannot settle: {why}", who.name)).into())
     }
 
+    async fn wait_for_index(&mut self, player: &Player) -> Result<(), Failure> {
+        let deadline = Instant::now() + PATIENCE;
+        while self.me(player).await?.chunks.is_empty() {
+            if Instant::now() > deadline {
+                return Err(NoAnswer("the estate index does not list a player who has settled".to_owned()).into());
+            }
+            sleep(RETRY_PAUSE).await;
+        }
+        Ok(())
+    }
+
+    async fn me(&mut self, player: &Player) -> Result<Me, Failure> {
+        Ok(serde_json::from_slice(&self.send(&player.get("/v1/me".to_owned())).await?)?)
+    }
+
     /// One read of a chunk finds the homes of all who live there.
     async fn find_home(&mut self, player: &Player, number: u32, homes: &Homes) -> Result<Option<(u32, u32)>, Failure> {
         if !homes.borrow().contains_key(&number) {
-            let me: Me = serde_json::from_slice(&self.send(&player.get("/v1/me".to_owned())).await?)?;
-            let Some(&(cx, cy)) = me.chunks.first() else { return Ok(None) };
+            let Some(&(cx, cy)) = self.me(player).await?.chunks.first() else { return Ok(None) };
 
             // The last field of each player counts: the camp, or else one that is not for sale.
             let mut fields = self.owned_in(ChunkId::new(cx, cy)?).await?;
