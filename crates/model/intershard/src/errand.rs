@@ -187,11 +187,7 @@ impl Chore {
 
     /// How many fields the chore lists.
     pub fn fields(&self) -> usize {
-        match self {
-            Tell(offer) | TellAppraised(offer, _) => offer.gives.fields.len() + offer.wants.fields.len(),
-            HoldFields(_, fields) | Appraise(_, fields) | HoldAppraised(_, fields, ..) => fields.len(),
-            Do(..) | Camp(..) | End(..) | HoldAcorns(_) | Settle(..) | Refuse(..) | Change(..) | ChangeOther(..) => 0,
-        }
+        self.offer().map_or(self.transfers().len(), |offer| offer.gives.fields.len() + offer.wants.fields.len())
     }
 
     /// The size of the JSON values that the chore carries.

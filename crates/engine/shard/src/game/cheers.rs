@@ -10,12 +10,9 @@ pub type OutboxCheers<'a> = &'a dyn Fn(Rect) -> Vec<Cheer>;
 
 /// The cheers in the `outbox` for the fields that `query` shows, in the chunks that the shard `holds`.
 pub(crate) fn outbox_cheers(query: &Query, outbox: OutboxCheers<'_>, holds: impl Fn(ChunkId) -> bool) -> Vec<Cheer> {
-    let mut cheers = match Covered::by(query) {
-        Covered::Fields(fields) => {
-            fields.iter().filter_map(|field| Rect::new(*field, 1, 1).ok()).flat_map(outbox).collect()
-        }
-        Covered::Rect(rect) => outbox(rect),
-    };
+    let (fields, rect) = covered(query);
+    let rects = fields.iter().filter_map(|field| Rect::new(*field, 1, 1).ok()).chain(rect);
+    let mut cheers: Vec<Cheer> = rects.flat_map(outbox).collect();
     cheers.retain(|cheer| holds(cheer.field.chunk()));
     // A batch may name a field twice.
     cheers.sort_unstable();
@@ -23,20 +20,13 @@ pub(crate) fn outbox_cheers(query: &Query, outbox: OutboxCheers<'_>, holds: impl
     cheers
 }
 
-/// The fields whose cheers an answer carries.
-enum Covered<'a> {
-    Fields(&'a [FieldId]),
-    Rect(Rect),
-}
-
-impl<'a> Covered<'a> {
-    fn by(query: &'a Query) -> Self {
-        match query.scope() {
-            Scope::Fields(fields) => Self::Fields(fields),
-            // A cheer changes no field's version, so a watch does not report it.
-            Scope::Rect(rect) if !matches!(query, Query::Changes { .. }) => Self::Rect(rect),
-            Scope::Rect(_) | Scope::Record(_) | Scope::Block(_) | Scope::Indexes => Self::Fields(&[]),
-        }
+/// The fields whose cheers the answer to `query` carries: a list, and a rectangle.
+fn covered(query: &Query) -> (&[FieldId], Option<Rect>) {
+    match query.scope() {
+        Scope::Fields(fields) => (fields, None),
+        // A cheer changes no field's version, so a watch does not report it.
+        Scope::Rect(rect) if !matches!(query, Query::Changes { .. }) => (&[], Some(rect)),
+        Scope::Rect(_) | Scope::Record(_) | Scope::Block(_) | Scope::Indexes => (&[], None),
     }
 }
 
@@ -44,14 +34,11 @@ impl Game {
     /// The counts for the answer to `query`, whose chunks are in memory. An `undecided` cheer counts unless the set has it.
     pub(crate) fn cheer_counts(&self, query: &Query, undecided: &[Cheer]) -> CheerCounts {
         let mut counts = CheerCounts::NONE;
-        match Covered::by(query) {
-            Covered::Fields(fields) => {
-                for &field in fields {
-                    counts.extend((counts.of(field) == 0).then(|| (field, self.0.fields().cheers(field))));
-                }
-            }
-            Covered::Rect(rect) => counts.extend(self.0.fields().cheers_in(rect)),
+        let (fields, rect) = covered(query);
+        for &field in fields {
+            counts.extend((counts.of(field) == 0).then(|| (field, self.0.fields().cheers(field))));
         }
+        counts.extend(rect.into_iter().flat_map(|rect| self.0.fields().cheers_in(rect)));
         counts.extend(undecided.iter().filter(|cheer| !self.0.fields().has_cheer(cheer)).map(|cheer| (cheer.field, 1)));
         counts
     }

@@ -3,22 +3,10 @@
 //! A group's queries are methods of its `Ref`, and its writes of its `Mut`. Only what spans several groups is a method of [`Land`].
 
 use super::notices::Notices;
-use super::{Environment, Land};
-use crate::parts::activities::Activities;
-use crate::parts::bindings::Bindings;
-use crate::parts::channels::Channels;
-use crate::parts::chunks::Chunks;
-use crate::parts::documents::PlayerDocuments;
-use crate::parts::estate_index::EstateIndex;
-use crate::parts::estate_reports::EstateReports;
-use crate::parts::inbox::Inbox;
-use crate::parts::journal::Journal;
-use crate::parts::ledger::Ledger;
-use crate::parts::ownership::Ownership;
-use crate::parts::profiles::Profiles;
-use crate::parts::request_keys::RequestKeys;
-use crate::parts::shared_documents::SharedDocuments;
-use crate::parts::tenures::Tenures;
+use super::{
+    Activities, Bindings, Channels, Chunks, Environment, EstateIndex, EstateReports, Inbox, Journal, Land, Ledger,
+    Ownership, PlayerDocuments, Profiles, RequestKeys, SharedDocuments, Tenures,
+};
 
 /// A row names a group's two types, each with the method of [`Land`] that borrows it, and then the group's parts.
 macro_rules! borrows {

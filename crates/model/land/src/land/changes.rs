@@ -22,7 +22,7 @@ type Versions = Vec<(CollectionName, u64)>;
 
 /// Who waits for a change's outcome.
 #[derive(Default)]
-struct Sender {
+struct Waiter {
     asker: Asker,
     result: Option<Json>,
     request: Option<ActionRequest>,
@@ -49,7 +49,7 @@ impl Land {
         change.field.iter_mut().for_each(|part| part.owner = Some(player));
         match change.only_field() {
             Some(part) => self.change_only_field(now, part).map(Outcome::Changed),
-            None => self.begin_change(now, player, &change, Sender { asker, ..Sender::default() }),
+            None => self.begin_change(now, player, &change, Waiter { asker, ..Waiter::default() }),
         }
     }
 
@@ -69,8 +69,8 @@ impl Land {
 
         let may_retry = matches!(answer, CallAnswer::Attempt(..));
         let cause = change.call.clone().map(|name| Box::new(Cause::Call(name)));
-        let sender = Sender { asker, result: result.cloned(), request: None, may_retry, cause };
-        self.begin_change(now, player, change, sender).map_err(|rejection| retry_or(rejection, may_retry))
+        let waiter = Waiter { asker, result: result.cloned(), request: None, may_retry, cause };
+        self.begin_change(now, player, change, waiter).map_err(|rejection| retry_or(rejection, may_retry))
     }
 
     /// Applies a service's change, whose key is new.
@@ -87,7 +87,7 @@ impl Land {
                 let request = change.second_holder().map(|_| request.journalled());
                 let origin = request.as_ref().filter(|_| self.env.level >= FeatureLevel::SIXTH);
                 let cause = origin.map(|request| Box::new(Cause::Action(request.into())));
-                self.begin_change(now, player, change, Sender { request, cause, ..Sender::default() })
+                self.begin_change(now, player, change, Waiter { request, cause, ..Waiter::default() })
             }
             (None, Some(part), _) => self.change_only_field(now, part).map(Outcome::Changed),
             (None, None, Some(part)) => self.change_other(now, None, part).map(Outcome::Changed),
@@ -109,7 +109,7 @@ impl Land {
         now: Millis,
         player: PlayerName,
         change: &Change,
-        sender: Sender,
+        waiter: Waiter,
     ) -> Result<Outcome, Rejection> {
         let &Change { charge, grant, ref documents, ref field, ref other, .. } = change;
         if change.second_holder() == Some(player.into()) {
@@ -128,7 +128,7 @@ impl Land {
             return Err(Rejection::GrantTooHigh { max: Acorns(Acorns::MAX_TRADED.0.saturating_sub(has.0)) });
         }
 
-        let Sender { asker, result, request, may_retry, cause } = sender;
+        let Waiter { asker, result, request, may_retry, cause } = waiter;
         let prepared = PreparedChange { time: now, grant, edits, result, request, may_retry, cause };
         let until = now.plus(TIME_TO_LIVE.0);
         let chore = match (field, other) {

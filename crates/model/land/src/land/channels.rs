@@ -20,7 +20,7 @@ use world::rules::channels::{ChannelAccess, ChannelRules};
 use world::rules::logic::{Access, GameLogic};
 use world::{Document, EventKind, FeatureLevel, Millis, PlayerName, Rejection, SharedId, WorldEvent};
 
-/// A channel's numbers continue this many bits above the [floor of versions](Land::skip_versions), and stay below 2^53.
+/// A channel's numbers continue this many bits above the [floor of versions](crate::Land::skip_versions), and stay below 2^53.
 const FLOOR_SHIFT: u32 = 20;
 
 /// Says whether a player is deleted. The shard of a channel does not know; the node's access list does.
@@ -34,7 +34,7 @@ impl<'a> ChannelsRef<'a> {
         found.ok_or(Rejection::NoSuchLine { channel: id.channel.name })
     }
 
-    /// What `reader` lacks of a channel after line `after`. Its [pages](Land::pages_for) must be in memory.
+    /// What `reader` lacks of a channel after line `after`. Its [pages](crate::Land::pages_for) must be in memory.
     pub fn read_lines(
         self,
         now: Millis,

@@ -7,14 +7,11 @@ use super::Environment;
 use super::borrows::{DocumentsMut, DocumentsRef};
 use crate::parts::documents::DocumentSet;
 use std::collections::BTreeSet;
-use world::Edit;
-use world::FeatureLevel;
 use world::counters::{self, AdditionFault};
 use world::document::{Reader, Selection};
-use world::rules::logic::Collection;
-use world::rules::logic::HolderKind;
+use world::rules::logic::{Collection, HolderKind};
 use world::shared::{SharedId, Sharing};
-use world::{ChunkId, CollectionName, Document, Holder, Millis, PlayerName, Rejection, WorldEvent};
+use world::{ChunkId, CollectionName, Document, Edit, FeatureLevel, Holder, Millis, PlayerName, Rejection, WorldEvent};
 
 impl<'a> DocumentsRef<'a> {
     /// The selected documents that exist, and that `reader` may read. Only the read of a single document can be rejected.

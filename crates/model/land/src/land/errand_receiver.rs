@@ -4,13 +4,11 @@ use super::Land;
 use super::borrows::FieldsMut;
 use crate::parts::inbox::intents::Intent;
 use crate::parts::paged_table::Paged;
-use intershard::{Chore, Errand, Report, Run};
-use intershard::{Debt, Transfer};
-use world::FieldId;
+use intershard::{Chore, Debt, Errand, Report, Run, Transfer};
 use world::play::{Context, Played};
 use world::{
-    AccountStatus, Acorns, Bucket, Changed, Command, Deed, ErrandId, Millis, Outcome, PlayerName, Rejection, Shift,
-    Standing,
+    AccountStatus, Acorns, Bucket, Changed, Command, Deed, ErrandId, FieldId, Millis, Outcome, PlayerName, Rejection,
+    Shift, Standing,
 };
 
 /// The result of an errand that has spent nothing and changed no field.

@@ -32,7 +32,7 @@ impl EstatesRef<'_> {
         self.estate_reports.len() + self.chunks_to_backfill().count()
     }
 
-    /// The chunks whose owners may never have been reported, in the order in which [`Land::backfill`] takes them.
+    /// The chunks whose owners may never have been reported, in the order in which [`EstatesMut::backfill`] takes them.
     pub fn chunks_to_backfill(self) -> impl Iterator<Item = ChunkId> {
         let after = if let Backfill::After(after) = self.estate_reports.backfill() { Some(after) } else { None };
         after.into_iter().flat_map(|after| self.ownership.chunks_after(after))
@@ -59,7 +59,7 @@ impl EstatesMut<'_> {
             .acknowledge(report.chunk, |player, version| *player == report.player && version == report.version);
     }
 
-    /// The same for many reports, in ascending order.
+    /// Applies the acknowledgements of many reports, whose ids are in ascending order.
     pub fn acknowledge_estates(&mut self, ids: &[EstateReportId]) {
         for of_chunk in ids.chunk_by(|one, next| one.0 == next.0) {
             let chunk = of_chunk[0].0;

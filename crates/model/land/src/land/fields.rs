@@ -14,8 +14,9 @@ use std::convert::Infallible;
 use world::play::{Context, Income, Play, Surroundings};
 use world::progress::Tally;
 use world::rules::Mechanics;
-use world::{Acorns, Bucket, ChunkId, FieldId, PlayerName, Rejection, WorldEvent, WorldSeed};
-use world::{Command, EventKind, Millis};
+use world::{
+    Acorns, Bucket, ChunkId, Command, EventKind, FieldId, Millis, PlayerName, Rejection, WorldEvent, WorldSeed,
+};
 
 /// The parts that follow the changes of one chunk.
 pub(super) struct Consequences<'a> {

@@ -58,7 +58,7 @@ use crate::parts::chunks::Chunks;
 use crate::parts::documents::PlayerDocuments;
 use crate::parts::estate_index::EstateIndex;
 use crate::parts::estate_reports::EstateReports;
-use crate::parts::expiry::Sweep;
+use crate::parts::expiry::ExpiryPass;
 use crate::parts::inbox::Inbox;
 use crate::parts::journal::Journal;
 use crate::parts::ledger::Ledger;
@@ -214,9 +214,9 @@ impl Land {
     pub fn tick(&mut self, ticks: u64) {
         self.parts.journal.advance(self.env.level, ticks);
         if self.env.level >= FeatureLevel::FIFTH {
-            let sweep = Sweep { hours: ticks, ticks: self.parts.journal.ticks() };
-            self.parts.ledger.expire_payables(sweep);
-            self.parts.estate_index.expire(sweep);
+            let pass = ExpiryPass { hours: ticks, ticks: self.parts.journal.ticks() };
+            self.parts.ledger.expire_payables(pass);
+            self.parts.estate_index.expire(pass);
         }
     }
 

@@ -20,6 +20,9 @@ macro_rules! paged_parts {
         paged_parts!(@tables $name $($($field: $type => $variant($($key),+),)?)+);
     };
 
+    (@key $key:ident) => { $key };
+    (@key $($key:ident),+) => { ($($key),+) };
+
     (@tables $name:ident $($field:ident: $type:ty => $variant:ident($($key:ident),+),)+) => {
         impl $name {
             #[inline]
@@ -57,8 +60,8 @@ macro_rules! paged_parts {
 
             /// The row with this key, if a paged table has such keys.
             fn lazy_row(key: PageKey) -> Option<LazyPage> {
-                $(if let Some(key) = <$type as Paged>::Row::key_of(key) {
-                    return Some(<$type as Paged>::Row::lazy_page(key));
+                $(if let Some(paged_parts!(@key $($key),+)) = <$type as Paged>::Row::key_of(key) {
+                    return Some(LazyPage::$variant($($key),+));
                 })+
                 None
             }

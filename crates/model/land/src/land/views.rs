@@ -26,7 +26,7 @@ impl FieldsRef<'_> {
         fields
     }
 
-    /// Like [`Land::fields_in`], but with all fields that have ever had an owner.
+    /// Like [`Self::fields_in`], but with all fields that have ever had an owner.
     pub fn touched_in(self, rect: Rect, keep: impl Fn(ChunkId) -> bool) -> Vec<FieldView> {
         let mut views = Vec::new();
         for id in rect.chunks().filter(|id| keep(*id)) {

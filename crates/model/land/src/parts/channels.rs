@@ -2,7 +2,7 @@
 
 use super::paged_table::{PagedRow, PagedTable};
 use super::table::{Row, keyed_by};
-use crate::page::{LazyPage, PageFault, PageKey};
+use crate::page::{PageFault, PageKey};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, VecDeque};
 use world::channel::{ChannelAddress, ChannelId, Line, Purge, Stamp};
@@ -190,10 +190,6 @@ impl Row for ChannelRow {
 
 impl PagedRow for ChannelRow {
     const TAG: u8 = PageKey::LINES_TAG;
-
-    fn lazy_page(id: Self::Key) -> LazyPage {
-        LazyPage::Lines(id)
-    }
 
     fn is_idle(&self) -> bool {
         true

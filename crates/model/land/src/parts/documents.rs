@@ -4,7 +4,7 @@
 
 use super::paged_table::{PagedRow, PagedTable};
 use super::table::{Row, keyed_by};
-use crate::page::{LazyPage, PageError, PageFault, PageKey};
+use crate::page::{PageError, PageFault, PageKey};
 use serde::{Deserialize, Serialize};
 use world::rules::logic::{Collection, GameLogic};
 use world::{ChunkId, CollectionName, Document, FieldId, Holder, PlayerName};
@@ -86,10 +86,6 @@ impl Row for DocumentSet {
 
 impl PagedRow for DocumentSet {
     const TAG: u8 = PageKey::DOCUMENTS_TAG;
-
-    fn lazy_page(player: Self::Key) -> LazyPage {
-        LazyPage::Documents(player)
-    }
 
     fn is_idle(&self) -> bool {
         true

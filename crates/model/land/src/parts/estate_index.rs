@@ -7,7 +7,7 @@
 //! appends a few pages, where a page for each name would rewrite most of the store's B-tree.
 
 use super::dirty_set::DirtySet;
-use super::expiry::{IdleDays, Sweep};
+use super::expiry::{ExpiryPass, IdleDays};
 use crate::page;
 use crate::page::{Checkpoint, PageError, PageFault, PageKey, of_kind};
 use primitives::SeededMap;
@@ -106,11 +106,11 @@ impl EstateIndex {
     }
 
     /// Ages the tombstones, and removes those that have expired.
-    pub fn expire(&mut self, sweep: Sweep) {
+    pub fn expire(&mut self, pass: ExpiryPass) {
         if !self.may_have_tombstones {
             return;
         }
-        let is_due = |entry: &IndexEntry| entry.fields == 0 && sweep.reaches(entry.chunk.pack());
+        let is_due = |entry: &IndexEntry| entry.fields == 0 && pass.reaches(entry.chunk.pack());
         let due = self.estates().filter(|(_, entries)| entries.iter().any(is_due));
 
         for player in due.map(|(player, _)| *player).collect::<Vec<_>>() {

@@ -23,13 +23,13 @@ impl IdleDays {
 
 /// The hours that one log item counts.
 #[derive(Clone, Copy, Debug)]
-pub struct Sweep {
+pub struct ExpiryPass {
     pub hours: u64,
     /// The count of ticks after them.
     pub ticks: u64,
 }
 
-impl Sweep {
+impl ExpiryPass {
     /// Whether a day has passed for the record with this bucket or chunk number.
     pub fn reaches(self, number: impl Into<u64>) -> bool {
         (self.ticks % HOURS_PER_DAY + number.into()) % HOURS_PER_DAY < self.hours

@@ -7,7 +7,7 @@ use super::clock_hand::ClockHand;
 use super::dirty_set::DirtySet;
 use super::key_filter::KeyFilter;
 use super::table::{Index, Row};
-use crate::page::{self, Checkpoint, LazyPage, PageError, PageKey};
+use crate::page::{self, Checkpoint, PageError, PageKey};
 use primitives::part::{Cut, PageWriter, Part, Size, btree_bytes};
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -47,9 +47,6 @@ impl<R: PagedRow> Paged for PagedTable<R> {
 pub trait PagedRow: Row + Default {
     /// The first byte of the keys of the rows' pages.
     const TAG: u8;
-
-    /// The name under which an input or a query asks for the row.
-    fn lazy_page(key: Self::Key) -> LazyPage;
 
     /// Whether only an input or a query that names the row can need it. The index ignores such a row.
     fn is_idle(&self) -> bool;

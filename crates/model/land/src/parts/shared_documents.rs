@@ -2,7 +2,7 @@
 
 use super::paged_table::{FORMAT_BYTES, Paged, PagedRow, PagedTable};
 use super::table::{Row, keyed_by};
-use crate::page::{self, Checkpoint, LazyPage, PageError, PageFault, PageKey};
+use crate::page::{self, Checkpoint, PageError, PageFault, PageKey};
 use primitives::part::{Cut, PageWriter, Part, Size, btree_bytes};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -38,10 +38,6 @@ impl Row for SharedRow {
 
 impl PagedRow for SharedRow {
     const TAG: u8 = PageKey::SHARED_TAG;
-
-    fn lazy_page(id: Self::Key) -> LazyPage {
-        LazyPage::Shared(id)
-    }
 
     fn is_idle(&self) -> bool {
         true

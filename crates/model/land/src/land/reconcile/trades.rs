@@ -124,7 +124,7 @@ impl Reconciler<'_, '_> {
         for (&player, activity) in self.lands().flat_map(|land| land.parts.activities.resident()) {
             for (number, transaction, offer) in activity.book().transactions() {
                 let fields = transfers(offer).into_iter().map(|(chunk, fields)| Chore::HoldFields(chunk, fields));
-                // `Land::accept` numbers the prepares in this order, each followed by its resolution.
+                // `ActivitiesMut::accept` numbers the prepares in this order, each followed by its resolution.
                 let prepares =
                     std::iter::once(Chore::HoldAcorns(offer.id)).chain(fields).zip((number + 1..).step_by(2));
                 let participant = |(chore, number)| {

@@ -2,7 +2,7 @@
 //! or aborts.
 //!
 //! The outcome is a function of the votes, each of which is durable in its participant's log. So a new leader of the coordinating shard
-//! collects the same votes and reaches the same outcome. The one exception is an abort after a time-out: see [`Land::give_up`].
+//! collects the same votes and reaches the same outcome. The one exception is an abort after a time-out: see [`ActivitiesMut::give_up`].
 
 use super::transfers;
 use crate::land::borrows::{AccountsMut, ActivitiesMut, ActivitiesRef};

@@ -3,9 +3,7 @@
 use crate::land::borrows::{ActivitiesMut, ActivitiesRef};
 use crate::parts::activities::PendingErrand;
 use crate::parts::activities::trade_book::MAX_OFFERS;
-use intershard::Chore::{
-    Appraise, Camp, Do, End, HoldAcorns, HoldAppraised, HoldFields, Refuse, Settle, Tell, TellAppraised,
-};
+use intershard::Chore::{End, Tell};
 use intershard::{Asker, Chore, Versions};
 use world::trade::LONGEST_MS;
 use world::{
@@ -14,7 +12,7 @@ use world::{
 };
 
 const MIN_LIFETIME: Millis = Millis(1_000);
-/// The numbers of offers continue at this multiple of the [floor of versions](Land::skip_versions), which rises by one in a second.
+/// The numbers of offers continue at this multiple of the [floor of versions](crate::Land::skip_versions), which rises by one in a second.
 const OFFERS_PER_VERSION: u64 = 1_000;
 
 impl<'a> ActivitiesRef<'a> {
@@ -53,26 +51,13 @@ impl<'a> ActivitiesRef<'a> {
 
     /// The outcome of making or ending an offer. It ignores later changes, so that every answer to one request is the same.
     pub(crate) fn notification_outcome(self, player: &PlayerName, chore: &Chore) -> Option<Outcome> {
-        let (offer, state) = match chore {
-            Tell(offer) | TellAppraised(offer, _) => (&**offer, TradeState::Open),
-            End(id, _, state) => {
-                let Some(trade) = self.find_trade(player, *id) else {
-                    return Some(Outcome::Rejected(Rejection::NoSuchTrade { trade: *id }));
-                };
-                (&trade.offer, *state)
-            }
-            Do(..)
-            | Camp(..)
-            | Appraise(..)
-            | HoldAcorns(_)
-            | HoldFields(..)
-            | HoldAppraised(..)
-            | Settle(..)
-            | Refuse(..)
-            | Chore::Change(..)
-            | Chore::ChangeOther(..) => {
-                return None;
-            }
+        let (offer, state) = if let End(id, _, state) = *chore {
+            let Some(trade) = self.find_trade(player, id) else {
+                return Some(Outcome::Rejected(Rejection::NoSuchTrade { trade: id }));
+            };
+            (&trade.offer, state)
+        } else {
+            (chore.offer()?, TradeState::Open)
         };
         Some(Outcome::Trade(Box::new(Trade { offer: offer.clone(), state })))
     }
@@ -100,7 +85,7 @@ impl ActivitiesMut<'_> {
         }
     }
 
-    /// Begins a player's request about a trade. [`Land::conclude`] later returns its outcome together with `asker`.
+    /// Begins a player's request about a trade. [`Land::conclude`](crate::Land::conclude) later returns its outcome together with `asker`.
     pub(crate) fn bargain(
         &mut self,
         asker: Asker,

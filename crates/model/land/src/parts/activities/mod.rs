@@ -13,7 +13,7 @@ mod trades;
 use super::paged_table::{PagedRow, PagedTable};
 use super::remove_and_shrink;
 use super::table::{Index, Row, keyed_by};
-use crate::page::{LazyPage, PageFault, PageKey};
+use crate::page::{PageFault, PageKey};
 use actions::ActionRequest;
 use intershard::{Asker, Chore, Errand};
 use primitives::part::small_btree_bytes;
@@ -30,7 +30,7 @@ const MAX_SPAN: u64 = 4_096;
 
 pub type Activities = PagedTable<PlayerActivity>;
 
-/// One player's outgoing errands and trades: the page of [`PageKey::Affairs`](crate::PageKey::Affairs).
+/// One player's outgoing errands and trades: the page of [`PageKey::Affairs`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PlayerActivity {
     /// The number of the latest errand.
@@ -189,10 +189,6 @@ impl Row for PlayerActivity {
 
 impl PagedRow for PlayerActivity {
     const TAG: u8 = PageKey::ACTIVITY_TAG;
-
-    fn lazy_page(player: Self::Key) -> LazyPage {
-        LazyPage::Activity(player)
-    }
 
     fn is_idle(&self) -> bool {
         self.floor() > self.last && !self.book.is_trading()

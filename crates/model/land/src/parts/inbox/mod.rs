@@ -5,7 +5,7 @@ pub mod intents;
 use super::paged_table::{Paged, PagedRow, PagedTable};
 use super::remove_and_shrink;
 use super::table::{Row, keyed_by};
-use crate::page::{Checkpoint, LazyPage, PageError, PageKey};
+use crate::page::{Checkpoint, PageError, PageKey};
 use intents::{Intent, IntentIndex};
 use intershard::{Report, Versions};
 use primitives::part::{Cut, PageWriter, Part, Size, small_btree_bytes};
@@ -122,7 +122,7 @@ impl Part<PageKey> for Inbox {
     }
 }
 
-/// The errands that ran in one bucket for one player: the page of [`PageKey::Ran`](crate::PageKey::Ran).
+/// The errands that ran in one bucket for one player: the page of [`PageKey::Ran`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename = "ErrandHistory")]
 pub struct ReceivedErrands {
@@ -214,10 +214,6 @@ impl Row for ReceivedErrands {
 
 impl PagedRow for ReceivedErrands {
     const TAG: u8 = PageKey::INBOX_TAG;
-
-    fn lazy_page((bucket, player): Self::Key) -> LazyPage {
-        LazyPage::Inbox(bucket, player)
-    }
 
     fn is_idle(&self) -> bool {
         self.intents.is_empty()

@@ -13,7 +13,7 @@
 pub mod outbox;
 pub mod wallets;
 
-use super::expiry::Sweep;
+use super::expiry::ExpiryPass;
 use crate::page::{Checkpoint, PageError, PageKey};
 use crate::totals::Totals;
 use intershard::{Debt, Payment};
@@ -140,8 +140,8 @@ impl Ledger {
         }
     }
 
-    pub fn expire_payables(&mut self, sweep: Sweep) {
-        self.payment_floor = self.payment_floor.max(self.outbox.expire(sweep));
+    pub fn expire_payables(&mut self, pass: ExpiryPass) {
+        self.payment_floor = self.payment_floor.max(self.outbox.expire(pass));
     }
 
     /// Applies the acknowledgement of a payment, and starts the next one if acorns have accrued.

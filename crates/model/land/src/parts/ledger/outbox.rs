@@ -1,7 +1,7 @@
 //! The sending side of payments: one payable from each bucket to each player.
 
 use crate::page::PageFault;
-use crate::parts::expiry::{IdleDays, Sweep};
+use crate::parts::expiry::{ExpiryPass, IdleDays};
 use crate::parts::table::{Index, Row, Table, keyed_by};
 use intershard::{Debt, Due, Payment};
 use primitives::part::btree_bytes;
@@ -150,8 +150,8 @@ impl Outbox {
     }
 
     /// Ages the idle payables. Returns the highest payment number of those that have expired.
-    pub(super) fn expire(&mut self, sweep: Sweep) -> u64 {
-        let due = self.iter().filter(|((from, _), payable)| sweep.reaches(from.0) && !payable.is_sending());
+    pub(super) fn expire(&mut self, pass: ExpiryPass) -> u64 {
+        let due = self.iter().filter(|((from, _), payable)| pass.reaches(from.0) && !payable.is_sending());
         let due: Vec<_> = due.map(|(debt, payable)| (*debt, payable.seq, payable.idle.next())).collect();
 
         let mut highest = 0;
