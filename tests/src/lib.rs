@@ -11,6 +11,7 @@
 //! | `operator` | a blocking SDK client: shard reports, and what each replica holds |
 //! | [`workload`] | many concurrent clients that claim fields, and checks of their history |
 //! | `api` | one node's HTTP API, used with one token |
+//! | [`feed`], [`backup`] | the history service and its events; restore points and restores |
 //! | [`http`], [`viewer`], [`raw_client`] | minimal HTTP, WebSocket and QUIC clients that can send anything |
 //! | [`http_server`] | a scripted HTTP server |
 //! | [`log_damage`] | torn writes and flipped bits in a node's log |
@@ -22,10 +23,12 @@
 
 mod admission;
 mod api;
+pub mod backup;
 pub mod cli;
 pub mod clock;
 mod cluster;
 pub mod containers;
+pub mod feed;
 pub mod http;
 pub mod http_server;
 pub mod log_damage;

@@ -1,19 +1,10 @@
 //! The history service: events, rankings and inboxes. The web client's tests cover webhooks and the examples.
 
+use cluster_tests::feed::{events, service, types};
 use cluster_tests::viewer::Viewer;
-use cluster_tests::{Api, Cli, Cluster, LONG, N1, N2, N3, Program, SMALL, Signal, THREE, until, until_contains};
+use cluster_tests::{Api, Cluster, LONG, N1, N2, N3, SMALL, Signal, THREE, until, until_contains};
 use icefarm_client::api::{Board, EventFilter, EventKind, PageStart, Period};
 use serde_json::{Value, json};
-
-/// What `icefarm events` prints with these options.
-pub fn events(cli: &Cli, options: &str) -> Vec<Value> {
-    let printed = cli.words(&format!("events --timeout 60s {options}")).expect(0).stdout;
-    printed.lines().map(|line| serde_json::from_str(line).expect("a line is JSON")).collect()
-}
-
-pub fn types(events: &[Value]) -> Vec<&str> {
-    events.iter().map(|event| event["type"].as_str().expect("a type")).collect()
-}
 
 fn page(api: &Api, path: &str) -> Vec<Value> {
     api.get(path).expect(200)["events"].as_array().expect("a list").clone()
@@ -21,12 +12,6 @@ fn page(api: &Api, path: &str) -> Vec<Value> {
 
 fn claim(api: &Api, nth: u32) {
     let _ = api.command((30_930 + nth, 8_190), "claim", &json!({})).expect(200);
-}
-
-pub fn service(cluster: &Cluster, options: &str) -> Program {
-    let program = cluster.cli().spawn(&format!("history --data history {options}"));
-    program.wait_stderr("following the cluster");
-    program
 }
 
 #[test]

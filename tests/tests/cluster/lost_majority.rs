@@ -1,6 +1,7 @@
 //! `admin recover`: the cluster goes on with one of three nodes.
 
-use crate::backups::{await_point, world_of};
+use crate::backups::world_of;
+use cluster_tests::backup::await_point;
 use cluster_tests::workload::{Plan, Workload};
 use cluster_tests::{Cluster, LONG, N1, N2, N3, Program, SMALL, Signal, until};
 use serde_json::json;

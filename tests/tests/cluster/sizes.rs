@@ -95,10 +95,10 @@
 //! | an event | 11 kB |
 //! | the rankings in a history directory | 260 bytes for each player, in one value of at most 3 GiB |
 
-use crate::backups::restore_stopped;
 use actions::{Action, OwnAction};
 use bytes::Bytes;
 use client::{Client, Error, Given, Options, Player, Profile, ReadOptions, Submission};
+use cluster_tests::backup::restore_stopped;
 use cluster_tests::raw_client::{RawClient, hello};
 use cluster_tests::{Cluster, LONG, N1, N2, Operator, Size, must, until};
 use futures_util::{StreamExt, stream};

@@ -1,6 +1,6 @@
 //! A verb that exists only as a row of the table and a rule reaches every interface.
 
-use crate::history::{events, types};
+use cluster_tests::feed::{events, types};
 use cluster_tests::raw_client::{RawClient, hello};
 use cluster_tests::viewer::Viewer;
 use cluster_tests::{Api, Cluster, N1, SMALL, must};

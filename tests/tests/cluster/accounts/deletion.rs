@@ -1,8 +1,8 @@
 //! Export and deletion, and what a restore does with keys, bans and deleted accounts.
 
 use super::*;
-use crate::backups::{await_point, restore};
 use cluster_tests::Signal;
+use cluster_tests::backup::{await_point, restore};
 
 pub(super) fn await_deleted(cluster: &Cluster, name: &str) {
     until(&format!("{name} is deleted"), LONG, || {

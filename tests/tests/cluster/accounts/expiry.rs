@@ -1,8 +1,8 @@
 //! What is valid for ten minutes, in shards that were idle since, and after a restore.
 
 use super::*;
-use crate::backups::restore;
 use actions::{Binding, BindingId};
+use cluster_tests::backup::restore;
 use cluster_tests::http::Reply;
 use cluster_tests::{Size, clock};
 

@@ -1,9 +1,9 @@
 //! A journal that is larger than the memory.
 
 use super::*;
-use crate::backups::restore;
 use client::AuditQuery;
 use cluster_tests::Size;
+use cluster_tests::backup::restore;
 use std::fs;
 use world::{Acorns, PlayerName};
 

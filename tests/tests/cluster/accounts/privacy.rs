@@ -1,9 +1,9 @@
 //! What an export contains, and who still sees the name of a deleted player.
 
 use super::*;
-use crate::history::{events, service, types};
 use actions::MAX_BLOCKED;
 use client::ReadOptions;
+use cluster_tests::feed::{events, service, types};
 use cluster_tests::viewer::Viewer;
 use cluster_tests::{Program, Size};
 use harness::Postgres;

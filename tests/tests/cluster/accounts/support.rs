@@ -2,8 +2,8 @@
 
 use super::deletion::await_deleted;
 use super::*;
-use crate::backups::{await_point, restore};
 use cluster_tests::Signal;
+use cluster_tests::backup::{await_point, restore};
 use cluster_tests::http::Reply;
 use std::fs;
 

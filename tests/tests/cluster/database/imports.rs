@@ -1,7 +1,7 @@
 //! Directories that move into the database.
 
 use super::site::{Site, await_deliveries, deliveries, end_of};
-use crate::history::{events, service, types};
+use cluster_tests::feed::{events, service, types};
 use cluster_tests::http_server::response;
 use cluster_tests::{Api, Cluster, LONG, N1, Program, SMALL, Signal, clock, must, until};
 use harness::Postgres;

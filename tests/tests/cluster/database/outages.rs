@@ -1,7 +1,7 @@
 //! A database that is down, full, lost, or has gone back in time. The operator is told, and play goes on.
 
 use super::site::{Site, await_deliveries, deliveries, end_of, ids, small_cluster};
-use crate::history::events;
+use cluster_tests::feed::events;
 use cluster_tests::{LONG, N1, SmallDisk, TempDir, must, until, until_contains};
 use harness::Postgres;
 use history_postgres::Database;

@@ -1,6 +1,6 @@
 //! A node, a database and a player. The site remembers the player's claims, and compares the feed with them.
 
-use crate::history::events;
+use cluster_tests::feed::events;
 use cluster_tests::http_server::HttpServer;
 use cluster_tests::{Api, Cluster, LONG, N1, Program, Size, must, until, workload};
 use harness::Postgres;

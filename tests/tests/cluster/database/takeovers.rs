@@ -1,7 +1,7 @@
 //! A holder of the lease that is killed, paused or stopped.
 
 use super::site::{Site, await_deliveries, end_of};
-use crate::history::{events, types};
+use cluster_tests::feed::{events, types};
 use cluster_tests::{LONG, Program, Signal, must};
 use serde_json::json;
 use std::fs;

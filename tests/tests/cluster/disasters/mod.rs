@@ -11,8 +11,9 @@ mod restores;
 mod stores;
 mod webhooks;
 
-use crate::backups::{await_point, claim, recover, register, restore};
-use crate::history::{events, service, types};
+use crate::backups::{claim, recover, register};
+use cluster_tests::backup::{await_point, restore};
+use cluster_tests::feed::{events, service, types};
 use cluster_tests::{Cluster, LONG, N1, N3, Program, SMALL, Size, copy, http, must, until, until_contains};
 use serde_json::{Value, json};
 use std::fs;

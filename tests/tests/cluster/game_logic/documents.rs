@@ -1,8 +1,8 @@
 //! Documents through HTTP, the WebSocket and the command line, and where else they appear.
 
 use super::*;
-use crate::backups::{await_point, restore};
-use crate::history::{events, types};
+use cluster_tests::backup::{await_point, restore};
+use cluster_tests::feed::{events, types};
 use cluster_tests::http_server::HttpServer;
 use cluster_tests::viewer::Viewer;
 use cluster_tests::{LONG, until};
@@ -134,7 +134,7 @@ fn documents_are_pushed_fed_exported_and_restored_and_a_deletion_removes_them() 
 fn the_events_of_a_deleted_player_lose_their_values() {
     let mut cluster = founded("documents-deleted");
     cluster.up();
-    let _history = crate::history::service(&cluster, "");
+    let _history = cluster_tests::feed::service(&cluster, "");
     let (cli, sid) = (cluster.cli(), farmer(&cluster));
     for path in [NOTES, SIGN] {
         put(&sid, path, &json!({"value": "my address"})).expect(200);

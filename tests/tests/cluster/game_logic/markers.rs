@@ -149,7 +149,7 @@ fn write_delete_and_search(name: &str, options: &str) {
     // The sweep must also find the rows that are only in the store.
     cluster.down();
     cluster.up();
-    let _history = crate::history::service(&cluster, options);
+    let _history = cluster_tests::feed::service(&cluster, options);
     for (place, text) in [("the archive", new_archive(&cluster)), ("the answers", answers(&studio))] {
         assert_eq!(markers_in(&text), (0..ERASED.len()).collect::<Vec<_>>(), "the search finds what is in {place}");
     }

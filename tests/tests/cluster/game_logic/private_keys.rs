@@ -55,7 +55,7 @@ fn a_value_reaches_guards_calls_readers_and_webhooks_as_it_was_sent() {
         "QUJD".repeat(10)
     );
     must(std::fs::create_dir(&folder).and_then(|()| std::fs::write(folder.join("webhooks.toml"), hook)));
-    let _history = crate::history::service(&cluster, "");
+    let _history = cluster_tests::feed::service(&cluster, "");
 
     let (sid, body) = (Api::enter(&cluster, N1, "sid"), format!(r#"{{"value":{value}}}"#));
     server.answer(|_| response("200 OK", r#"{"allow":true}"#));

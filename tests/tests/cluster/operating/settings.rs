@@ -1,7 +1,7 @@
 //! The settings that the cluster stores, and the files that may override them.
 
 use super::{await_status, operator_api};
-use crate::backups::restore_stopped;
+use cluster_tests::backup::restore_stopped;
 use cluster_tests::http::{self, Reply};
 use cluster_tests::{
     Api, Cluster, LONG, N1, N2, N3, Operator, Signal, Size, StandaloneGateway, THREE, must, until, until_contains,

@@ -1,8 +1,8 @@
 //! The data that a killed cluster of an earlier release left behind opens whole: every fact in its `facts.json` still holds.
 
 use super::{assert_includes, kept, kept_json};
-use crate::backups::restore;
-use crate::history::{events, types};
+use cluster_tests::backup::restore;
+use cluster_tests::feed::{events, types};
 use cluster_tests::viewer::Viewer;
 use cluster_tests::{Api, Cli, Cluster, LONG, Program, SMALL, Size, http, must, unpack, until};
 use harness::Postgres;

@@ -1,8 +1,8 @@
 //! Tests that run the `icefarm` program of an earlier release, which `cargo xtask test --all` builds from the repository's history.
 
 use super::{RELEASES, assert_includes, kept};
-use crate::history::{events, types};
 use crate::operating::rolling::RollingRestart;
+use cluster_tests::feed::{events, types};
 use cluster_tests::program::{icefarm, released};
 use cluster_tests::workload::{Plan, Workload};
 use cluster_tests::{Cluster, LONG, N1, N2, N3, SMALL, THREE, http, must, program, until, until_contains};
