@@ -12,6 +12,7 @@
 //! | [`workload`] | many concurrent clients that claim fields, and checks of their history |
 //! | `api` | one node's HTTP API, used with one token |
 //! | [`feed`], [`backup`] | the history service and its events; restore points and restores |
+//! | [`studio`] | a world with a studio's collections and guards, its player and its services |
 //! | [`http`], [`viewer`], [`raw_client`] | minimal HTTP, WebSocket and QUIC clients that can send anything |
 //! | [`http_server`] | a scripted HTTP server |
 //! | [`log_damage`] | torn writes and flipped bits in a node's log |
@@ -40,6 +41,7 @@ pub mod raw_client;
 mod s3_server;
 mod small_disk;
 mod standalone_gateway;
+pub mod studio;
 pub mod viewer;
 pub mod workload;
 

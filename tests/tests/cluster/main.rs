@@ -1,15 +1,14 @@
-//! Tests with clusters of real processes. They are one executable, so that clusters of different modules run concurrently.
+//! Tests with clusters of real processes. They are one executable, so that clusters of different modules run concurrently. A plain
+//! `cargo test` runs only those in `smoke`.
 //!
 //! | module | what it tests |
 //! |---|---|
 //! | `cli_contract`, `cli_market` | the command line as scripts use it: exit statuses, JSON, messages |
 //! | `stale_offers` | offers whose field has changed |
 //! | `worlds` | the optional mechanics, in both shipped worlds |
-//! | `uproot` | one verb through every interface |
-//! | `game_logic` | a studio's documents, changes, calls and guards |
+//! | `game_logic` | a studio's shared documents, payments and retries |
 //! | `gateway` | HTTP and WebSocket |
 //! | `accounts` | logins, names, bans, deletion, keyed commands, the audit log, key rotation |
-//! | `history` | events, rankings and inboxes; who may read them; restarts of the history service |
 //! | `stores` | the history's file and its database, without a cluster |
 //! | `database` | the history service on PostgreSQL: takeovers, outages, TLS and imports |
 //! | `processes` | starting and stopping `icefarm up` and its nodes |
@@ -55,7 +54,6 @@ mod game_logic;
 mod gateway;
 mod growth;
 mod health;
-mod history;
 mod identity;
 mod invalid_frames;
 mod json_logs;
@@ -86,6 +84,5 @@ mod stale_offers;
 mod stalled_logs;
 mod stores;
 mod trades;
-mod uproot;
 mod worlds;
 mod zones;

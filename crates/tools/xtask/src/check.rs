@@ -1,8 +1,9 @@
 //! `cargo xtask check`: the inner loop. It formats, lints and tests what differs from a revision, and starts no cluster.
 
 use crate::{
-    Failure, generate, lint, page, run, setup,
-    test::CLUSTER_TESTS,
+    Failure,
+    executables::CLUSTER_TESTS,
+    generate, lint, page, run, setup,
     tidy::{
         self,
         tree::{Member, Tree},
@@ -125,7 +126,7 @@ impl<'a> Scope<'a> {
     /// The cargo arguments that select the tests of the changed crates.
     fn test_targets(&self) -> BTreeSet<&'a str> {
         let targets = self.crates.iter().flat_map(|member| &member.test_targets).map(String::as_str);
-        targets.filter(|target| target.strip_prefix("--test=") != Some(CLUSTER_TESTS)).collect()
+        targets.filter(|target| !CLUSTER_TESTS.contains(&target.trim_start_matches("--test="))).collect()
     }
 }
 
@@ -161,6 +162,6 @@ mod tests {
     fn a_shared_file_concerns_every_crate_but_starts_no_cluster() {
         let (crates, targets, simulated, _) = scope(&["Cargo.lock"]);
         assert!(simulated && crates.contains("paxos") && crates.contains("cluster-tests"), "{crates}");
-        assert!(targets.contains("--test=scenarios") && !targets.contains("--test=cluster"), "{targets}");
+        assert_eq!(["scenarios", "cluster", "smoke"].map(|name| targets.contains(name)), [true, false, false]);
     }
 }

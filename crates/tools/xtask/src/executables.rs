@@ -10,14 +10,23 @@ use std::{
     process::Command,
 };
 
+/// The test targets whose tests start real clusters.
+pub const CLUSTER_TESTS: [&str; 2] = ["cluster", "smoke"];
+
 /// The tests of one cargo target.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct TestExecutable {
     /// The folder of its package, in which it runs.
     folder: PathBuf,
     /// The name of the target.
-    pub target: String,
+    target: String,
     path: PathBuf,
+}
+
+impl TestExecutable {
+    pub fn starts_clusters(&self) -> bool {
+        CLUSTER_TESTS.contains(&self.target.as_str())
+    }
 }
 
 /// Runs a cargo command that compiles, and returns the test executables among its artifacts.

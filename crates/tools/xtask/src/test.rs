@@ -21,8 +21,6 @@ use std::{
 /// The seeds that the simulator plays: in CI, and with `--all`. Seed 999 has a large cluster.
 const SEEDS: Range<u64> = 800..1_000;
 const ALL_SEEDS: Range<u64> = 0..1_000;
-/// The test target whose tests start real clusters.
-pub const CLUSTER_TESTS: &str = "cluster";
 /// The arguments that make a test executable skip its `extended` modules, which only `--all` runs.
 const SKIP_EXTENDED: [&str; 2] = ["--skip", "extended::"];
 /// The harness limits the clusters that run at once. A test that waits to run alone holds a thread meanwhile, so there must be spare ones.
@@ -84,7 +82,7 @@ static STEPS: [Step; 24] = [
     Step { name: "unit", about: "each crate's own tests, ignored or not", phase: Foreground, scope: Named, targets: &["--tests"],
         work: |run| run.crate_tests("--include-ignored") },
     Step { name: "test", about: "clusters of real processes, ignored or not", phase: Foreground, scope: Named,
-        targets: &["--bin=icefarm", "--bin=icefarm-load", "--test=cluster", "--example=release_*", "--example=large_gateway"],
+        targets: &["--bin=icefarm", "--bin=icefarm-load", "--test=cluster", "--test=smoke", "--example=release_*", "--example=large_gateway"],
         work: |run| run.cluster_tests("--include-ignored") },
     Step { name: "api", about: "the HTTP API against its OpenAPI document, and client programs", phase: Foreground, scope: Ci,
         targets: &["--bin=icefarm", "--example=openapi_conformance", "--example=programs"],
@@ -235,13 +233,13 @@ impl Run {
 
     /// `selection` is libtest's flag for ignored tests.
     fn crate_tests(&self, selection: &str) -> Result<(), Failure> {
-        let chosen = self.executables.iter().filter(|executable| executable.target != CLUSTER_TESTS);
+        let chosen = self.executables.iter().filter(|executable| !executable.starts_clusters());
         executables::run(chosen, None, &self.test_arguments(selection))
     }
 
     fn cluster_tests(&self, selection: &str) -> Result<(), Failure> {
         install_for_clusters(&self.workspace, self.options.all)?;
-        let chosen = self.executables.iter().filter(|executable| executable.target == CLUSTER_TESTS);
+        let chosen = self.executables.iter().filter(|executable| executable.starts_clusters());
         let is_default = env::var_os("RUST_TEST_THREADS").is_none_or(|threads| threads == DEFAULT_THREADS);
         executables::run(chosen, is_default.then_some(CLUSTER_THREADS), &self.test_arguments(selection))
     }

@@ -1,9 +1,9 @@
 //! A player's texts leave no trace. The test writes a unique marker through every route that stores a text, deletes the player, and
 //! searches all that the cluster answers, pushes and stores.
 
-use super::channels::Follower;
 use super::*;
 use cluster_tests::http_server::{HttpServer, response};
+use cluster_tests::studio::Follower;
 use cluster_tests::viewer::Viewer;
 use cluster_tests::{LONG, Size, until};
 use harness::Postgres;

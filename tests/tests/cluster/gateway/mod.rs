@@ -3,9 +3,6 @@
 //! | module | what it tests |
 //! |---|---|
 //! | `api` | the HTTP API, used as game servers use it |
-//! | `accounts` | players who return, and operators who sign in |
-//! | `trades` | trades between players |
-//! | `views` | viewers see changes, whichever node they are connected to |
 //! | `follows` | a player's own state, cheers and news are pushed |
 //! | `screen` | changes outside a screen are held back |
 //! | `slow_viewers` | viewers that read nothing, or send too much |
@@ -20,7 +17,6 @@
 //! | `invalid_messages` | invalid messages |
 //! | `operations` | what operators and their load balancers see |
 
-mod accounts;
 mod api;
 mod follows;
 mod idempotency_keys;
@@ -35,8 +31,6 @@ mod slow_viewers;
 mod socket_commands;
 mod socket_requests;
 mod standalone;
-mod trades;
-mod views;
 
 use cluster_tests::http::{Reply, ask};
 use cluster_tests::{Api, Cluster, N1, N2, N3, SMALL};

@@ -1,7 +1,9 @@
 //! Trades over HTTP: an offer is made once and accepted once, however often the request is sent.
 
-use super::*;
+use crate::field;
 use cluster_tests::viewer::Viewer;
+use cluster_tests::{Api, Cluster, N1, N2, N3, SMALL};
+use serde_json::{Value, json};
 
 #[test]
 fn an_offer_is_accepted_once_however_often_the_request_is_sent() {

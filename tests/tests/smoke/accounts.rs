@@ -1,7 +1,8 @@
 //! Authentication at a gateway: recovery codes, and the tokens of players, observers and operators.
 
-use super::*;
-use cluster_tests::{Signal, until};
+use crate::field;
+use cluster_tests::{Api, Cluster, LONG, N1, N2, N3, SMALL, Signal, until};
+use serde_json::{Value, json};
 use std::fs;
 
 fn bearer(token: &str) -> String {

@@ -1,9 +1,13 @@
 //! Viewers see changes, whichever node they are connected to.
 
-use super::*;
+use crate::field;
 use cluster_tests::viewer::Viewer;
-use cluster_tests::{Size, until};
+use cluster_tests::{Api, Cluster, LONG, N1, N2, N3, SMALL, Size, until};
+use serde_json::{Value, json};
 use std::collections::BTreeSet;
+
+/// Claimable land, and a view of it that touches four chunks.
+const VIEW: (u32, u32, u32, u32) = (30_930, 8_160, 70, 60);
 
 #[test]
 fn a_viewer_is_told_what_changes_and_nothing_else_and_nothing_twice() {

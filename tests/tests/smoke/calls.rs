@@ -1,10 +1,12 @@
 //! Changes, calls and guards, against a scripted game server.
 
-use super::*;
 use client::{Error, Profile, ReadOptions, Submission};
-use cluster_tests::Operator;
+use cluster_tests::http::Reply;
 use cluster_tests::http_server::{HttpServer, response};
+use cluster_tests::studio::{AT, farmer, founded, service};
 use cluster_tests::viewer::Viewer;
+use cluster_tests::{Api, Cluster, N1, N2, N3, Operator, must};
+use serde_json::{Value, json};
 use world::document::Reader;
 use world::rules::logic::Verdict;
 use world::{CallAnswer, Change, Command, CropId, Edit, Json, PlayerName, Rejection};

@@ -1,11 +1,12 @@
 //! Documents through HTTP, the WebSocket and the command line, and where else they appear.
 
-use super::*;
 use cluster_tests::backup::{await_point, restore};
 use cluster_tests::feed::{events, types};
 use cluster_tests::http_server::HttpServer;
+use cluster_tests::studio::{AT, SIGN, farmer, founded, put, service};
 use cluster_tests::viewer::Viewer;
-use cluster_tests::{LONG, until};
+use cluster_tests::{Api, LONG, N1, N2, N3, until};
+use serde_json::{Value, json};
 
 const NOTES: &str = "/v1/players/sid/data/notes";
 const FLAGS: &str = "/v1/players/sid/data/flags";

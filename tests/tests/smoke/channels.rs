@@ -1,10 +1,11 @@
 //! Channels over HTTP, the WebSocket, the command line and the Rust SDK.
 
-use super::*;
 use client::{Client, Options, Profile};
+use cluster_tests::http::Reply;
 use cluster_tests::http_server::{HttpServer, response};
-use cluster_tests::viewer::Viewer;
-use cluster_tests::{LONG, until};
+use cluster_tests::studio::{Follower, listener, service};
+use cluster_tests::{Api, Cluster, LONG, N1, N2, N3, SMALL, must, until};
+use serde_json::{Value, json};
 use world::document::Reader;
 use world::{ChannelAddress, ChannelHolder, Json};
 
@@ -42,12 +43,6 @@ fn values(message: &Value) -> Vec<Value> {
 
 fn eventually<T>(condition: &str, mut check: impl FnMut() -> Option<T>) -> T {
     until(condition, LONG, || check().ok_or_else(|| "not yet".to_owned()))
-}
-
-fn listener(api: &Api, channel: &Value, after: u64) -> Viewer {
-    let (mut viewer, _) = Viewer::welcomed(&api.addr, "a-listener-of-a-channel", api.token.as_deref());
-    viewer.send(&json!({"type": "listen", "id": 7, "channel": channel, "after": after}));
-    viewer
 }
 
 #[test]
@@ -187,38 +182,6 @@ fn support_finds_and_removes_a_reported_line_and_a_deletion_hides_the_others() {
     assert_eq!(follower.control("lines")["removed"], json!([2]));
     eventually("the lines are hidden", || values(&sid.get(TOWN).expect(200)).is_empty().then_some(()));
     eventually("the report has lost its text", || reports(&support)[0]["line"]["value"].is_null().then_some(()));
-}
-
-/// A socket that merges the messages of a `listen`, as the manual says.
-pub struct Follower {
-    viewer: Viewer,
-    lines: Vec<Value>,
-}
-
-impl Follower {
-    pub fn new(api: &Api, channel: &Value) -> Self {
-        Self { viewer: listener(api, channel, 0), lines: Vec::new() }
-    }
-
-    /// Merges messages until the follower has the lines of a strong read of `path`, and returns their numbers.
-    pub fn await_read(&mut self, api: &Api, path: &str) -> Vec<u64> {
-        let number = |line: &Value| line["number"].as_u64().expect("a number");
-        let read = api.get(&format!("{path}?read=strong")).expect(200);
-        let read: Vec<u64> = read["lines"].as_array().expect("lines").iter().map(number).collect();
-
-        while !self.lines.iter().map(number).eq(read.iter().copied()) {
-            let message = self.viewer.control("lines");
-            let kept: Option<Vec<(u64, u64)>> = must(serde_json::from_value(message["kept"].clone()));
-            let removed = message["removed"].as_array().cloned().unwrap_or_default();
-            self.lines.retain(|line| {
-                let is_in = |(first, last): &(u64, u64)| (*first..=*last).contains(&number(line));
-                let is_kept = kept.as_ref().is_none_or(|kept| kept.iter().any(is_in));
-                is_kept && message["gap"] != true && !removed.contains(&line["number"])
-            });
-            self.lines.extend(message["lines"].as_array().expect("lines").iter().cloned());
-        }
-        read
-    }
 }
 
 #[test]
