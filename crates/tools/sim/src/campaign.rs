@@ -231,3 +231,17 @@ impl Progress {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn seeds_with_crashes_partitions_and_splits_violate_nothing() {
+        let campaign =
+            Campaign { seeds: 6, time_limit: None, from: 1, jobs: 6, traced: false, with_splits: true, workers: None };
+        let Summary { stats, failures, .. } = run_campaign(&campaign, |_| ());
+        assert!(failures.is_empty(), "{failures:?}");
+        assert!(stats.crashes > 0 && stats.partitions > 0 && stats.splits > 0, "{stats}");
+    }
+}

@@ -7,7 +7,7 @@ use crate::{
     Failure, api, background, csharp, dist,
     executables::{self, TestExecutable},
     failed_tests, generate, lint, orchestrators, page, postgres, python, releases, run, setup, tidy,
-    workspace::{PROGRAMS_BUILT, Workspace, succeed},
+    workspace::{ALL_TESTS, PROGRAMS_BUILT, Workspace, succeed},
 };
 use std::{
     env,
@@ -61,8 +61,8 @@ struct Step {
 }
 
 const BUILD: &str = "build";
-/// What `cargo test` builds, and the programs that its tests start.
-const EVERYTHING: &[&str] = &["--bins", "--examples", "--tests"];
+/// All tests, and the programs that they start.
+const EVERYTHING: &[&str] = &["--bins", "--examples", ALL_TESTS[0], ALL_TESTS[1]];
 
 #[rustfmt::skip]
 static STEPS: [Step; 24] = [
@@ -72,14 +72,14 @@ static STEPS: [Step; 24] = [
     Step { name: BUILD, about: "the programs and tests that the other steps need", phase: Prepare, scope: Ci, targets: EVERYTHING,
         work: build },
 
-    Step { name: "cargo", about: "`cargo test`", phase: Foreground, scope: Ci, targets: EVERYTHING, work: cargo_test },
+    Step { name: "cargo", about: "`cargo test`, with the suites that it leaves out", phase: Foreground, scope: Ci, targets: EVERYTHING, work: cargo_test },
     Step { name: "page", about: "the web page: lints, types, unit tests, build", phase: Foreground, scope: Ci, targets: &[],
         work: |run| page::check(&run.workspace) },
     Step { name: "generated", about: "generated files are current", phase: Foreground, scope: Ci, targets: &[generate::TARGET],
         work: |run| generate::verify(&run.workspace) },
     Step { name: "ignored", about: "the tests that `cargo test` ignores; needs root", phase: Foreground, scope: Ci, targets: EVERYTHING,
         work: |run| run.crate_tests("--ignored").and(run.cluster_tests("--ignored")) },
-    Step { name: "unit", about: "each crate's own tests, ignored or not", phase: Foreground, scope: Named, targets: &["--tests"],
+    Step { name: "unit", about: "each crate's own tests, ignored or not", phase: Foreground, scope: Named, targets: &ALL_TESTS,
         work: |run| run.crate_tests("--include-ignored") },
     Step { name: "test", about: "clusters of real processes, ignored or not", phase: Foreground, scope: Named,
         targets: &["--bin=icefarm", "--bin=icefarm-load", "--test=cluster", "--test=smoke", "--example=release_*", "--example=large_gateway"],
@@ -284,8 +284,12 @@ fn install_for_clusters(workspace: &Workspace, extended: bool) -> Result<(), Fai
 }
 
 fn cargo_test(run: &mut Run) -> Result<(), Failure> {
-    let mut cargo = run.workspace.cargo(&["test", "--no-fail-fast", "--"]);
-    failed_tests::run(cargo.args(&run.options.passed_on).env(PROGRAMS_BUILT, "1"))
+    let test = |targets: &[&str]| {
+        let mut cargo = run.workspace.cargo_for_all("test", targets);
+        failed_tests::run(cargo.args(["--no-fail-fast", "--"]).args(&run.options.passed_on).env(PROGRAMS_BUILT, "1"))
+    };
+    // Cargo refuses `--doc` beside other targets.
+    test(&["--doc"]).and(test(&ALL_TESTS))
 }
 
 fn paths(run: &mut Run) -> Result<(), Failure> {
@@ -330,7 +334,7 @@ mod tests {
     #[test]
     fn only_what_the_chosen_steps_need_is_built() {
         assert_eq!(parse("sim browser").unwrap().targets(), ["--bin=icefarm", "--bin=icefarm-load", "--bin=sim"]);
-        assert_eq!(parse("build").unwrap().targets(), EVERYTHING);
+        assert_eq!(parse("build").unwrap().targets(), ["--benches", "--bins", "--examples", "--tests"]);
     }
 
     #[test]

@@ -12,6 +12,9 @@ use std::{
 /// features.
 pub const FEATURE_ANCHORS: [&str; 2] = ["icefarm", "icefarm-load"];
 
+/// Selects the tests of every target. `--tests` alone skips a target with `test = false`, and cargo ignores a `--test=NAME` beside it.
+pub const ALL_TESTS: [&str; 2] = ["--tests", "--benches"];
+
 /// Tells the cluster tests not to run cargo, because the programs that they start have just been built.
 pub const PROGRAMS_BUILT: &str = "ICEFARM_PROGRAMS_BUILT";
 

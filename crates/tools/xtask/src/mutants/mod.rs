@@ -16,7 +16,7 @@ mod suite;
 use crate::{
     Failure,
     tidy::tree::Tree,
-    workspace::{Workspace, capture, succeed, write},
+    workspace::{ALL_TESTS, Workspace, capture, succeed, write},
 };
 use accepted::Accepted;
 pub use accepted::LIST;
@@ -98,6 +98,7 @@ fn test(
     for package in tests {
         command.args(["--test-package", package]);
     }
+    command.args(ALL_TESTS.map(|flag| format!("--cargo-arg={flag}")));
     command.args(["--", "--"]).args(suite.skipped.iter().flat_map(|name| ["--skip", name]));
     command.envs(suite.environment.iter().copied());
     if env::var_os(JOBS.0).is_none() {

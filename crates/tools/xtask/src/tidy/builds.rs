@@ -1,4 +1,5 @@
-//! Checks the build settings that tests rely on: assertions are on, and `cargo run`, `cargo test` and `check` share their dependencies.
+//! Checks the build settings that tests rely on: assertions are on, CI reaches every target, and `cargo run`, `cargo test` and `check`
+//! share their dependencies.
 
 use super::{Finding, tree::Tree};
 use crate::{
@@ -34,6 +35,19 @@ pub fn assertions(tree: &Tree) -> Vec<Finding> {
         }
     }
     findings
+}
+
+/// CI selects tests by `test` or `bench`, so no target may lack both. `bench` is on by default, except for a `[[test]]`.
+pub fn reachable_tests(tree: &Tree) -> Vec<Finding> {
+    let is_unreachable = |table: &str| {
+        let has = |setting| table.lines().any(|line| line.replace(' ', "").starts_with(setting));
+        has("test=false") && (has("bench=false") || has("[test]]") && !has("bench=true"))
+    };
+    let manifests = tree.files.iter().filter(|file| file.path.ends_with(MANIFEST));
+    let broken = manifests.filter(|file| file.text.split("\n[").any(is_unreachable));
+    broken
+        .map(|file| Finding::error(&file.path, 0, "CI skips a target with `test = false`: add `bench = true`"))
+        .collect()
 }
 
 /// The anchors enable every feature that the whole workspace enables in their dependencies, and tests enable no further one.
@@ -78,5 +92,12 @@ mod tests {
         assert_eq!(problems(&one_crate).len(), 2);
         let disabled = format!("{good}[profile.dev.package]\nworld = {{ overflow-checks = false }}\n");
         assert_eq!(problems(&disabled), ["Cargo.toml:8: the simulator needs overflow-checks in all crates"]);
+    }
+
+    #[test]
+    fn a_target_with_neither_test_nor_bench_is_found() {
+        let found = |table| reachable_tests(&File::alone(MANIFEST, &format!("[package]\n{table}"))).len();
+        assert_eq!(["[[test]]\ntest = false", "[lib]\ntest = false\nbench = false"].map(found), [1, 1]);
+        assert_eq!(["[[test]]\ntest = false\nbench = true", "[lib]\ntest = false"].map(found), [0, 0]);
     }
 }

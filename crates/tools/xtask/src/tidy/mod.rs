@@ -10,7 +10,7 @@
 //! | [`encapsulation`] | a type with `&mut self` methods has no public fields |
 //! | [`modules`] | tables of modules list exactly the modules that exist |
 //! | [`manual`] | links lead somewhere; every reason of a rejection is explained |
-//! | [`builds`] | the simulator has assertions; testing one crate does not change the features of its dependencies |
+//! | [`builds`] | the simulator has assertions; CI reaches every test; testing one crate does not change the features of its dependencies |
 //! | [`commits`] | the subjects of commits |
 //! | [`style`] | file lengths, manifests, to-do notes, ignored or sleeping tests, paths that exist only on one machine |
 //! | [`tree`] | the input of the rules |
@@ -104,6 +104,7 @@ fn check(tree: &Tree) -> Vec<Finding> {
         manual::links,
         manual::reasons,
         builds::assertions,
+        builds::reachable_tests,
     ];
     let mut findings: Vec<_> = rules.iter().flat_map(|rule| rule(tree)).collect();
     findings.sort();

@@ -176,7 +176,8 @@ fn members(metadata: &Value, root: &Path) -> Result<(Vec<Member>, BTreeSet<Strin
             lint_link: fs::read_link(folder.join("clippy.toml")).ok().map(|to| to.to_string_lossy().into_owned()),
             ..Member::default()
         };
-        for target in list(&package["targets"], "targets")?.iter().filter(|target| target["test"] == true) {
+        let has_tests = |target: &&Value| target["test"] == true || target["kind"][0] == "test";
+        for target in list(&package["targets"], "targets")?.iter().filter(has_tests) {
             member.test_targets.push(match text(&target["kind"][0]).as_str() {
                 "lib" => "--lib".to_owned(),
                 kind => format!("--{kind}={}", text(&target["name"])),
