@@ -16,7 +16,7 @@ use std::path::Path as FilePath;
 use std::process::{Command as Program, Stdio};
 use std::time::{Duration, Instant};
 
-/// The largest deviation that is accepted, as a fraction of the committed figure. CI counts in the `test` profile, which has assertions and
+/// The largest deviation that is accepted, as a fraction of the committed figure. CI counts in the tests' build, which has assertions and
 /// little optimization, so the figures show changes and not what a release costs.
 const TOLERANCE: f64 = 0.06;
 /// The number of operations in each of the two counted runs.
@@ -90,7 +90,7 @@ fn counted(path: Path, times: u64) -> Result<u64, Failure> {
 
 fn write(paths: &[Path], file: &FilePath) -> Result<(), Failure> {
     let mut text =
-        "# Instructions that one operation of each path takes; `cargo run --profile test --bin icefarm-load -- paths --write` makes this file,\n\
+        "# Instructions that one operation of each path takes; `cargo run --config .cargo/optimized.toml --bin icefarm-load -- paths --write` makes this file,\n\
         # CI compares. See load/src/bench/paths.rs.\n"
             .to_owned();
     for path in paths {
@@ -127,7 +127,7 @@ fn check(paths: &[Path], file: &FilePath) -> Result<(), Failure> {
     }
     let what = off.join("; ");
     let why = format!(
-        "{what}. If that is meant, `cargo run --profile test --bin icefarm-load -- paths --write {shown}` records it; then say why in the commit"
+        "{what}. If that is meant, `cargo run --config .cargo/optimized.toml --bin icefarm-load -- paths --write {shown}` records it; then say why in the commit"
     );
     Err(Missed(why).into())
 }

@@ -66,7 +66,7 @@ fn step(name: &str, work: impl FnOnce() -> Result<(), Failure>) -> Result<(), Fa
     work()
 }
 
-/// Runs the tests of the changed crates, in the build of `cargo test`.
+/// Runs the tests of the changed crates, in the build of `cargo xtask test`.
 fn test(workspace: &Workspace, scope: &Scope<'_>) -> Result<(), Failure> {
     let targets = scope.test_targets();
     if targets.is_empty() {

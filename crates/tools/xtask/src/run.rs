@@ -34,13 +34,13 @@ pub fn up(arguments: &[String]) -> Result<(), Failure> {
     eprintln!("[1/2] Building the web page: a few seconds, or about 20 the first time.");
     page::build(&workspace)?;
 
-    let (program, profile) = if is_release {
-        (workspace.program("icefarm"), "release")
+    let (program, mut build) = if is_release {
+        (workspace.program("icefarm"), workspace.cargo_for_all("build", &["--release"]))
     } else {
-        (workspace.tested_program("icefarm"), "test")
+        (workspace.tested_program("icefarm"), workspace.build_for_tests(&[]))
     };
-    eprintln!("[2/2] Building icefarm in the profile `{profile}`.");
-    succeed(&mut workspace.cargo_for_all("build", &["--profile", profile, "--bin=icefarm"]))?;
+    eprintln!("[2/2] Building icefarm.");
+    succeed(build.arg("--bin=icefarm"))?;
 
     let source = Command::new(program).arg("up").args(arguments).arg("--history").exec();
     Err(Failure::Start { program: "icefarm".to_owned(), source })

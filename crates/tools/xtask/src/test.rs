@@ -285,7 +285,7 @@ fn install_for_clusters(workspace: &Workspace, extended: bool) -> Result<(), Fai
 
 fn cargo_test(run: &mut Run) -> Result<(), Failure> {
     let test = |targets: &[&str]| {
-        let mut cargo = run.workspace.cargo_for_all("test", targets);
+        let mut cargo = run.workspace.cargo_for_tests("test", targets);
         failed_tests::run(cargo.args(["--no-fail-fast", "--"]).args(&run.options.passed_on).env(PROGRAMS_BUILT, "1"))
     };
     // Cargo refuses `--doc` beside other targets.

@@ -15,6 +15,9 @@ pub const FEATURE_ANCHORS: [&str; 2] = ["icefarm", "icefarm-load"];
 /// Selects the tests of every target. `--tests` alone skips a target with `test = false`, and cargo ignores a `--test=NAME` beside it.
 pub const ALL_TESTS: [&str; 2] = ["--tests", "--benches"];
 
+/// The cargo configuration that optimizes the pure crates, relative to the root.
+pub const OPTIMIZED: &str = ".cargo/optimized.toml";
+
 /// Tells the cluster tests not to run cargo, because the programs that they start have just been built.
 pub const PROGRAMS_BUILT: &str = "ICEFARM_PROGRAMS_BUILT";
 
@@ -70,17 +73,22 @@ impl Workspace {
         command
     }
 
-    /// The command that builds `targets` as `cargo test` does.
-    pub fn build_for_tests(&self, targets: &[&str]) -> Command {
-        let mut command = self.cargo_for_all("build", &["--profile=test"]);
+    /// The command `cargo VERB TARGETS` in the tests' build, which is [`OPTIMIZED`].
+    pub fn cargo_for_tests(&self, verb: &str, targets: &[&str]) -> Command {
+        let mut command = self.cargo_for_all(verb, &["--config", OPTIMIZED]);
         command.args(targets);
         command
     }
 
-    /// The command `cargo VERB` for some packages, with the same features as for all. The caller must select targets (`--lib`,
-    /// `--test=NAME`), or the [`FEATURE_ANCHORS`] are built too.
+    /// The command that builds `targets` for the tests.
+    pub fn build_for_tests(&self, targets: &[&str]) -> Command {
+        self.cargo_for_tests("build", targets)
+    }
+
+    /// The command `cargo VERB` for some packages, in the tests' build and with the same features as for all. The caller must select
+    /// targets (`--lib`, `--test=NAME`), or the [`FEATURE_ANCHORS`] are built too.
     pub fn cargo_for(&self, verb: &str, packages: &[&str]) -> Command {
-        let mut command = self.cargo(&[verb]);
+        let mut command = self.cargo(&[verb, "--config", OPTIMIZED]);
         command.args(packages.iter().chain(&FEATURE_ANCHORS).map(|name| format!("--package={name}")));
         command
     }

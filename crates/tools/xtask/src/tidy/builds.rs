@@ -4,19 +4,20 @@
 use super::{Finding, tree::Tree};
 use crate::{
     Failure,
-    workspace::{FEATURE_ANCHORS, Workspace, capture},
+    workspace::{FEATURE_ANCHORS, OPTIMIZED, Workspace, capture},
 };
 use std::collections::BTreeSet;
 
 const MANIFEST: &str = "Cargo.toml";
-/// The simulator runs in `test`, which inherits `dev`, and in `mutants`.
+/// The simulator runs in `dev`, which `test` inherits, and in `mutants`.
 const SIMULATED: [&str; 2] = ["dev", "mutants"];
 const CHECKS: [&str; 2] = ["debug-assertions", "overflow-checks"];
 
 /// The simulator's profiles enable debug assertions and overflow checks, and no override disables them for a crate.
 pub fn assertions(tree: &Tree) -> Vec<Finding> {
     let (mut findings, mut enabled, mut section) = (Vec::new(), BTreeSet::new(), "");
-    for (at, line) in tree.text(MANIFEST).unwrap_or_default().lines().enumerate() {
+    let lines = |path| (1..).zip(tree.text(path).unwrap_or_default().lines()).map(move |(at, line)| (path, at, line));
+    for (path, at, line) in lines(MANIFEST).chain(lines(OPTIMIZED)) {
         if line.starts_with('[') {
             section = line.trim_matches(['[', ']']);
         }
@@ -25,7 +26,7 @@ pub fn assertions(tree: &Tree) -> Vec<Finding> {
             if setting.starts_with(&format!("{check}=true")) {
                 enabled.insert((section.to_owned(), check));
             } else if !line.starts_with('#') && setting.contains(&format!("{check}=false")) {
-                findings.push(Finding::error(MANIFEST, at + 1, format!("the simulator needs {check} in all crates")));
+                findings.push(Finding::error(path, at, format!("the simulator needs {check} in all crates")));
             }
         }
     }
