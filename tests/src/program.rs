@@ -14,26 +14,32 @@ const ALREADY_BUILT: &str = "ICEFARM_PROGRAMS_BUILT";
 
 /// The `icefarm` program of the current sources.
 pub fn icefarm() -> PathBuf {
-    built("icefarm")
+    static IS_BUILT: LazyLock<bool> = LazyLock::new(|| build("--bin=icefarm"));
+
+    assert!(*IS_BUILT, "icefarm does not compile: see cargo's messages above");
+    profile_folder().join("icefarm")
 }
 
-/// One of the workspace's programs or examples, built from the current sources in the tests' profile.
+/// Another of the workspace's programs or examples. These are built apart from `icefarm`, because the smoke tests need none of them.
 pub fn built(name: &str) -> PathBuf {
-    static IS_BUILT: LazyLock<bool> = LazyLock::new(|| env::var_os(ALREADY_BUILT).is_some() || build().success());
+    const TARGETS: &str = "--bin=icefarm --bin=icefarm-load --example=large_gateway --example=release_* --features=cluster-tests/examples";
+    static IS_BUILT: LazyLock<bool> = LazyLock::new(|| build(TARGETS));
 
     assert!(*IS_BUILT, "the programs under test do not compile: see cargo's messages above");
     profile_folder().join(name)
 }
 
-/// Cargo builds only a package's own programs for its tests, so `cargo test -p cluster-tests` would find old ones.
-fn build() -> ExitStatus {
+/// Returns whether the build has succeeded. Cargo builds only a package's own programs for its tests, so they would find old ones.
+fn build(targets: &str) -> bool {
+    if env::var_os(ALREADY_BUILT).is_some() {
+        return true;
+    }
     let folder = profile_folder();
     let profile = folder.file_name().filter(|name| *name != "debug").unwrap_or("test".as_ref());
 
     let mut cargo = Command::new(env!("CARGO"));
     cargo.current_dir(env!("CARGO_MANIFEST_DIR"));
-    cargo.args(["build", "--workspace", "--bin=icefarm", "--bin=icefarm-load", "--example=release_*"]);
-    cargo.arg("--example=large_gateway");
+    cargo.args(["build", "--workspace"]).args(targets.split(' '));
     cargo.arg("--profile").arg(profile).arg("--target-dir").arg(target_folder());
 
     // The build script of `ring` watches these variables, which cargo has set for this test.
@@ -42,7 +48,7 @@ fn build() -> ExitStatus {
             cargo.env_remove(name);
         }
     }
-    must(cargo.status())
+    must(cargo.status()).success()
 }
 
 /// `target/debug`, for this executable in `target/debug/deps` or `target/debug/examples`.

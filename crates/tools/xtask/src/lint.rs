@@ -2,7 +2,7 @@
 
 use crate::{
     Failure,
-    workspace::{Workspace, succeed},
+    workspace::{WITH_EXAMPLES, Workspace, succeed},
 };
 
 /// Checks the formatting.
@@ -12,7 +12,7 @@ pub fn format(workspace: &Workspace) -> Result<(), Failure> {
 
 /// Lints every target, tests and examples included.
 pub fn clippy(workspace: &Workspace) -> Result<(), Failure> {
-    succeed(&mut workspace.cargo_for_all("clippy", &["--all-targets", "--", "--deny", "warnings"]))
+    succeed(&mut workspace.cargo_for_all("clippy", &["--all-targets", WITH_EXAMPLES, "--", "--deny", "warnings"]))
 }
 
 /// Builds the documentation. (`cargo test` runs the examples in it.)

@@ -18,6 +18,9 @@ pub const ALL_TESTS: [&str; 2] = ["--tests", "--benches"];
 /// The cargo configuration that optimizes the pure crates, relative to the root.
 pub const OPTIMIZED: &str = ".cargo/optimized.toml";
 
+/// Enables the examples of the cluster tests, such as the drill, which a plain `cargo test` does not build.
+pub const WITH_EXAMPLES: &str = "--features=cluster-tests/examples";
+
 /// Tells the cluster tests not to run cargo, because the programs that they start have just been built.
 pub const PROGRAMS_BUILT: &str = "ICEFARM_PROGRAMS_BUILT";
 
@@ -75,7 +78,7 @@ impl Workspace {
 
     /// The command `cargo VERB TARGETS` in the tests' build, which is [`OPTIMIZED`].
     pub fn cargo_for_tests(&self, verb: &str, targets: &[&str]) -> Command {
-        let mut command = self.cargo_for_all(verb, &["--config", OPTIMIZED]);
+        let mut command = self.cargo_for_all(verb, &["--config", OPTIMIZED, WITH_EXAMPLES]);
         command.args(targets);
         command
     }
