@@ -4,6 +4,7 @@
 //! tight time limit runs exclusively. It lets the others go first, because draining the machine for each such test would idle it.
 
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
+use std::time::Instant;
 
 const CLUSTERS_PER_CORE: usize = 3;
 /// All clusters sync to one disk, however many cores there are.
@@ -35,7 +36,13 @@ impl Admission {
 
     fn enter(capacity: usize, is_exclusive: bool) -> Self {
         let is_full = |machine: &mut Machine| machine.is_exclusive || machine.running >= capacity;
-        let mut machine = VACATED.wait_while(lock(), is_full).unwrap_or_else(PoisonError::into_inner);
+        let mut machine = lock();
+        if is_full(&mut machine) {
+            let queued = Instant::now();
+            machine = VACATED.wait_while(machine, is_full).unwrap_or_else(PoisonError::into_inner);
+            // `cargo xtask test slowest` subtracts this from the test's time.
+            println!("seconds in the queue for a cluster: {:.1}", queued.elapsed().as_secs_f64());
+        }
         *machine = Machine { running: machine.running + 1, is_exclusive };
         Self(())
     }

@@ -6,6 +6,7 @@ use crate::{
 };
 use serde_json::Value;
 use std::{
+    fmt,
     path::{Path, PathBuf},
     process::Command,
 };
@@ -26,6 +27,21 @@ pub struct TestExecutable {
 impl TestExecutable {
     pub fn starts_clusters(&self) -> bool {
         CLUSTER_TESTS.contains(&self.target.as_str())
+    }
+
+    /// Prints which tests come next, and returns the command that runs them.
+    pub fn announce(&self, threads: Option<&str>) -> Command {
+        println!("-- {self}");
+        let mut command = Command::new(&self.path);
+        command.current_dir(&self.folder).env(PROGRAMS_BUILT, "1");
+        command.envs(threads.map(|count| ("RUST_TEST_THREADS", count)));
+        command
+    }
+}
+
+impl fmt::Display for TestExecutable {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} in {}", self.target, self.folder.file_name().unwrap_or_default().display())
     }
 }
 
@@ -55,12 +71,8 @@ pub fn run<'a>(
     threads: Option<&str>,
     arguments: &[&str],
 ) -> Result<(), Failure> {
-    let threads = threads.map(|count| ("RUST_TEST_THREADS", count));
-    let run = |TestExecutable { folder, target, path }: &TestExecutable| {
-        println!("-- {target} in {}", folder.file_name().unwrap_or_default().display());
-        succeed(Command::new(path).current_dir(folder).env(PROGRAMS_BUILT, "1").envs(threads).args(arguments))
-    };
-    let result = executables.map(run).reduce(Result::and);
+    let result =
+        executables.map(|executable| succeed(executable.announce(threads).args(arguments))).reduce(Result::and);
     result.unwrap_or_else(|| Err(Failure::Cargo("the build reported no test executable".to_owned())))
 }
 

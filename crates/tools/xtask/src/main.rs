@@ -14,6 +14,7 @@
 //! | [`background`] | runs steps at idle priority beside the tests |
 //! | [`executables`] | builds and runs test executables |
 //! | [`failed_tests`] | repeats the output of failed tests at the end |
+//! | [`slowest`] | lists the tests that take longest |
 //! | [`lint`] | rustfmt, clippy and rustdoc |
 //! | [`api`] | checks the HTTP API against its OpenAPI document |
 //! | [`releases`] | prepares earlier releases, for the tests that compare this version with them |
@@ -46,6 +47,7 @@ mod redis;
 mod releases;
 mod run;
 mod setup;
+mod slowest;
 mod test;
 mod tidy;
 mod workspace;
@@ -103,7 +105,7 @@ const TEST_HELP: &str = "\
 cargo xtask test [--all] [STEP ...] [-- ARGS]
 
 Runs everything that CI runs, or only the named steps. --all adds the extended tests and the long steps. ARGS go to the tests of
-`cargo`, `ignored`, `unit`, `test` and `csharp`: `cargo xtask test test -- partitions:: --nocapture`.
+`cargo`, `ignored`, `unit`, `test`, `slowest` and `csharp`: `cargo xtask test test -- partitions:: --nocapture`.
 
 Steps:";
 

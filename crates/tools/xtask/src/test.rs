@@ -6,7 +6,7 @@
 use crate::{
     Failure, api, background, csharp, dist,
     executables::{self, TestExecutable},
-    failed_tests, generate, lint, orchestrators, page, postgres, python, releases, run, setup, tidy,
+    failed_tests, generate, lint, orchestrators, page, postgres, python, releases, run, setup, slowest, tidy,
     workspace::{ALL_TESTS, PROGRAMS_BUILT, Workspace, succeed},
 };
 use std::{
@@ -65,7 +65,7 @@ const BUILD: &str = "build";
 const EVERYTHING: &[&str] = &["--bins", "--examples", ALL_TESTS[0], ALL_TESTS[1]];
 
 #[rustfmt::skip]
-static STEPS: [Step; 24] = [
+static STEPS: [Step; 25] = [
     Step { name: "setup", about: "programs that the tests need", phase: Prepare, scope: Ci, targets: &[], work: set_up },
     Step { name: "releases", about: "installs the SDKs of earlier releases, and builds their programs", phase: Prepare, scope: All, targets: &[],
         work: |run| releases::prepare(&run.workspace, run.options.all) },
@@ -84,6 +84,8 @@ static STEPS: [Step; 24] = [
     Step { name: "test", about: "clusters of real processes, ignored or not", phase: Foreground, scope: Named,
         targets: &["--bin=icefarm", "--bin=icefarm-load", "--test=cluster", "--test=smoke", "--example=release_*", "--example=large_gateway"],
         work: |run| run.cluster_tests("--include-ignored") },
+    Step { name: "slowest", about: "runs the tests of `cargo`, and lists the slowest", phase: Foreground, scope: Named, targets: EVERYTHING,
+        work: |run| slowest::list(&run.executables, &run.options.passed_on) },
     Step { name: "api", about: "the HTTP API against its OpenAPI document, and client programs", phase: Foreground, scope: Ci,
         targets: &["--bin=icefarm", "--example=openapi_conformance", "--example=programs"],
         work: |run| api::check(&run.workspace, run.options.all) },
