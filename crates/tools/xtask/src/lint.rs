@@ -15,7 +15,7 @@ pub fn clippy(workspace: &Workspace) -> Result<(), Failure> {
     succeed(&mut workspace.cargo_for_all("clippy", &["--all-targets", WITH_EXAMPLES, "--", "--deny", "warnings"]))
 }
 
-/// Builds the documentation. (The step `cargo` runs the examples in it.)
+/// Builds the documentation. (The step `doctests` runs the examples in it.)
 pub fn doc(workspace: &Workspace) -> Result<(), Failure> {
     succeed(workspace.cargo_for_all("doc", &["--no-deps"]).env("RUSTDOCFLAGS", "--deny warnings"))
 }

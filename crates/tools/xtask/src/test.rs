@@ -65,7 +65,7 @@ const BUILD: &str = "build";
 const EVERYTHING: &[&str] = &["--bins", "--examples", ALL_TESTS[0], ALL_TESTS[1]];
 
 #[rustfmt::skip]
-static STEPS: [Step; 25] = [
+static STEPS: [Step; 26] = [
     Step { name: "setup", about: "programs that the tests need", phase: Prepare, scope: Ci, targets: &[], work: set_up },
     Step { name: "releases", about: "installs the SDKs of earlier releases, and builds their programs", phase: Prepare, scope: All, targets: &[],
         work: |run| releases::prepare(&run.workspace, run.options.all) },
@@ -110,6 +110,8 @@ static STEPS: [Step; 25] = [
         work: |run| lint::clippy(&run.workspace) },
     Step { name: "doc", about: "the documentation builds without warnings", phase: Background, scope: Ci, targets: &[],
         work: |run| lint::doc(&run.workspace) },
+    Step { name: "doctests", about: "the examples in the documentation", phase: Background, scope: Ci, targets: &[],
+        work: |run| succeed(&mut run.workspace.cargo_for_tests("test", &["--doc", "--no-fail-fast"])) },
     Step { name: "paths", about: "instruction counts of the hot paths", phase: Background, scope: Ci, targets: &["--bin=icefarm-load"],
         work: paths },
     Step { name: "fuzz", about: "the parsers, with earlier findings and a fixed set of mutated inputs", phase: Background, scope: Ci, targets: &["--bin=fuzz"],
@@ -286,12 +288,8 @@ fn install_for_clusters(workspace: &Workspace, extended: bool) -> Result<(), Fai
 }
 
 fn cargo_test(run: &mut Run) -> Result<(), Failure> {
-    let test = |targets: &[&str]| {
-        let mut cargo = run.workspace.cargo_for_tests("test", targets);
-        failed_tests::run(cargo.args(["--no-fail-fast", "--"]).args(&run.options.passed_on).env(PROGRAMS_BUILT, "1"))
-    };
-    // Cargo refuses `--doc` beside other targets.
-    test(&["--doc"]).and(test(&ALL_TESTS))
+    let mut cargo = run.workspace.cargo_for_tests("test", &ALL_TESTS);
+    failed_tests::run(cargo.args(["--no-fail-fast", "--"]).args(&run.options.passed_on).env(PROGRAMS_BUILT, "1"))
 }
 
 fn paths(run: &mut Run) -> Result<(), Failure> {
