@@ -1,7 +1,7 @@
 //! Which client ids a player may have chosen, and their replacement by ids that no other player can name.
 
 use ring::digest;
-use shard::Submitter;
+use shard::UntrustedSource;
 use wire::{ClientId, RequestBody, Ticket};
 
 /// Where the client ids on a connection come from.
@@ -18,12 +18,12 @@ pub enum IdSource {
 impl IdSource {
     /// `None` if the request's client id stays as it is.
     #[inline]
-    pub fn submitter_to_scope(self, request: &RequestBody) -> Option<Submitter> {
+    pub fn source_to_scope(self, request: &RequestBody) -> Option<UntrustedSource> {
         let RequestBody::Write { envelope, .. } = request else { return None };
         let client = envelope.ticket()?.client;
         match self {
-            Self::Player => Some(Submitter::Player),
-            Self::Gateway { own } => (own != Some(client)).then_some(Submitter::Gateway),
+            Self::Player => Some(UntrustedSource::Player),
+            Self::Gateway { own } => (own != Some(client)).then_some(UntrustedSource::Gateway),
             Self::Trusted => None,
         }
     }

@@ -9,7 +9,7 @@ use paxos::NodeId;
 use placement::{Layout, ShardId};
 use primitives::{Bucket, FeatureLevel, PlayerName};
 use shard::game::Game;
-use shard::{ConnId, Origin, Replica, Submitter};
+use shard::{ConnId, Origin, Replica, UntrustedSource};
 use wire::audit::Sampled;
 use wire::client::FIRST_INTERNAL_ID;
 use wire::heat::HeatReport;
@@ -75,19 +75,19 @@ impl Host {
         now: Now,
         conn: ConnId,
         mut request: Request,
-        submitter: Submitter,
+        source: UntrustedSource,
         scoped: fn(&Ticket) -> ClientId,
     ) {
         if let RequestBody::Write { shard, envelope } = &mut request.body
             && let Some((replica, ticket)) = self.replicas.get(*shard).zip(envelope.ticket_mut())
         {
             // Such a leader cannot tell yet which id an earlier attempt has had.
-            let since = submitter.scoped_since();
+            let since = source.scoped_since();
             if replica.takes_writes() && replica.state().level() < since && self.cluster_level() >= since {
                 let refusal = Refusal::Overloaded { retry_after_ms: 50 };
                 return self.clients.answer(Origin { conn, id: request.id }, AnswerBody::Refused(refusal));
             }
-            replica.state().scope_client(self.log_time(now), submitter, ticket, scoped(ticket));
+            replica.state().scope_client(self.log_time(now), source, ticket, scoped(ticket));
         }
         self.handle_request(now, conn, request);
     }

@@ -1,7 +1,7 @@
 //! The keys of the engine's own pages. The game's keys begin with lower bytes.
 
 use super::RestoreError;
-use crate::submitter::Submitter;
+use crate::untrusted_source::UntrustedSource;
 use primitives::part::KeySpace;
 use wire::ClientId;
 
@@ -19,8 +19,8 @@ pub(crate) enum EngineKey {
     Client(ClientId),
     /// A segment of the outcomes of first requests. Written from feature level 4 on.
     FirstRequests(u64),
-    /// Written in an upgrade to the level from which the submitter's client ids are scoped.
-    ClientScope(Submitter),
+    /// Written in an upgrade to the level from which the source's client ids are scoped.
+    ClientScope(UntrustedSource),
     Directory,
     /// Written from feature level 3 on.
     Causes,
@@ -42,8 +42,8 @@ impl EngineKey {
             [FIRST_REQUESTS_TAG, number @ ..] => {
                 Self::FirstRequests(u64::from_be_bytes(number.try_into().map_err(malformed)?))
             }
-            [PLAYER_SCOPE_TAG] => Self::ClientScope(Submitter::Player),
-            [GATEWAY_SCOPE_TAG] => Self::ClientScope(Submitter::Gateway),
+            [PLAYER_SCOPE_TAG] => Self::ClientScope(UntrustedSource::Player),
+            [GATEWAY_SCOPE_TAG] => Self::ClientScope(UntrustedSource::Gateway),
             [DIRECTORY_TAG] => Self::Directory,
             [CAUSES_TAG] => Self::Causes,
             _ => return Ok(None),
@@ -60,8 +60,8 @@ impl EngineKey {
                 into.push(FIRST_REQUESTS_TAG);
                 into.extend(number.to_be_bytes());
             }
-            Self::ClientScope(Submitter::Player) => into.push(PLAYER_SCOPE_TAG),
-            Self::ClientScope(Submitter::Gateway) => into.push(GATEWAY_SCOPE_TAG),
+            Self::ClientScope(UntrustedSource::Player) => into.push(PLAYER_SCOPE_TAG),
+            Self::ClientScope(UntrustedSource::Gateway) => into.push(GATEWAY_SCOPE_TAG),
             Self::Directory => into.push(DIRECTORY_TAG),
             Self::Causes => into.push(CAUSES_TAG),
         }

@@ -2,31 +2,31 @@
 //!
 //! A gateway derives a client id from an `Idempotency-Key`, with a hash that is not cryptographic. So another player could name that id
 //! over QUIC, or choose a key with the same hash, and read or pre-empt the outcome. Nodes therefore hash such ids with the player's name.
-//! A shard that was in use before the upgrade begins with that at its *cutover*, of which each kind of [`Submitter`] has its own.
+//! A shard that was in use before the upgrade begins with that at its *cutover*, of which each [`UntrustedSource`] has its own.
 //!
 //! Invariant: no command takes effect under both ids. An attempt under the plain id expires at the cutover, and a leader uses the scoped
 //! id only after it has applied the log up to there. That leader sees the outcome of every plain attempt that can ever have one.
 
 use super::{RETENTION_MS, RequestTable};
 use crate::checkpoint::{EngineKey, EnginePages, RestoreError};
-use crate::submitter::Submitter;
+use crate::untrusted_source::UntrustedSource;
 use primitives::part::{Cut, PageWriter, Part, Size};
 use primitives::{FeatureLevel, Millis};
 use wire::{ClientId, Ticket, codec};
 
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct ClientScopes([ClientScope; Submitter::ALL.len()]);
+pub(crate) struct ClientScopes([ClientScope; UntrustedSource::ALL.len()]);
 
 impl ClientScopes {
-    pub fn of(&self, submitter: Submitter) -> ClientScope {
-        self.0[submitter as usize]
+    pub fn of(&self, source: UntrustedSource) -> ClientScope {
+        self.0[source as usize]
     }
 
     /// The log of a shard in use has risen from level `from` to level `to` at `now`.
     pub fn postpone(&mut self, from: FeatureLevel, to: FeatureLevel, now: Millis) {
-        for submitter in Submitter::ALL {
-            if from < submitter.scoped_since() && submitter.scoped_since() <= to {
-                self.0[submitter as usize].postpone(now);
+        for source in UntrustedSource::ALL {
+            if from < source.scoped_since() && source.scoped_since() <= to {
+                self.0[source as usize].postpone(now);
             }
         }
     }
@@ -89,8 +89,8 @@ impl ClientScope {
 impl Part<EngineKey> for ClientScopes {
     fn restore(pages: &EnginePages<'_>) -> Result<Self, RestoreError> {
         let mut scopes = Self::default();
-        for (submitter, scope) in Submitter::ALL.into_iter().zip(&mut scopes.0) {
-            if let Some(page) = EngineKey::ClientScope(submitter).find(pages) {
+        for (source, scope) in UntrustedSource::ALL.into_iter().zip(&mut scopes.0) {
+            if let Some(page) = EngineKey::ClientScope(source).find(pages) {
                 [scope.cutover, scope.plain_outcomes_until] = codec::decode("clients' scope", page)?;
             }
         }
@@ -98,10 +98,9 @@ impl Part<EngineKey> for ClientScopes {
     }
 
     fn drain_changes(&mut self, pages: &mut PageWriter<'_, EngineKey>) {
-        for (submitter, scope) in Submitter::ALL.into_iter().zip(&mut self.0) {
+        for (source, scope) in UntrustedSource::ALL.into_iter().zip(&mut self.0) {
             if std::mem::take(&mut scope.is_changed) {
-                pages
-                    .set(EngineKey::ClientScope(submitter), scope.page().map(|times| codec::encode(&times)).as_deref());
+                pages.set(EngineKey::ClientScope(source), scope.page().map(|times| codec::encode(&times)).as_deref());
             }
         }
     }

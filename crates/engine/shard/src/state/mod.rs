@@ -29,7 +29,7 @@ use crate::exactly_once::{ClientScopes, RequestTable, Verdict};
 use crate::game::{Event, Game, Input, LazyPage, Outcome, Output, ShardSlot};
 use crate::log::{Batch, Genesis, Item};
 use crate::refusals::{MOVED, OVERLOADED};
-use crate::submitter::Submitter;
+use crate::untrusted_source::UntrustedSource;
 use directory::StoredDirectory;
 use paxos::{Configuration, Slot};
 use placement::{JobId, ShardId};
@@ -153,9 +153,9 @@ impl State {
     }
 
     /// Replaces the client id in a ticket by `scoped`, which no other player can name. `now` is the world's time.
-    pub fn scope_client(&self, now: Millis, submitter: Submitter, ticket: &mut Ticket, scoped: ClientId) {
-        if self.level >= submitter.scoped_since() {
-            let scope = self.parts.client_scope.of(submitter);
+    pub fn scope_client(&self, now: Millis, source: UntrustedSource, ticket: &mut Ticket, scoped: ClientId) {
+        if self.level >= source.scoped_since() {
+            let scope = self.parts.client_scope.of(source);
             *ticket = scope.choose(*ticket, scoped, self.log_time, now.max(self.log_time), &self.parts.requests);
         }
     }

@@ -106,8 +106,8 @@ impl Node {
     /// Passes a request to the host.
     #[inline]
     pub(super) fn submit(&mut self, now: host::Now, conn: ConnId, ids: IdSource, request: Request) {
-        match ids.submitter_to_scope(&request.body) {
-            Some(submitter) => self.host.handle_scoped_request(now, conn, request, submitter, scoped_client),
+        match ids.source_to_scope(&request.body) {
+            Some(source) => self.host.handle_scoped_request(now, conn, request, source, scoped_client),
             None => self.host.handle_request(now, conn, request),
         }
     }

@@ -14,21 +14,21 @@ const CUTOVER: u64 = UPGRADE + RETENTION_MS;
 struct Log {
     state: State,
     slot: Slot,
-    submitter: Submitter,
+    source: UntrustedSource,
 }
 
 impl Log {
     /// Request 1 was applied before the upgrade.
     fn upgraded_at(time: u64) -> Self {
-        Self::upgraded_for(Submitter::Player, time)
+        Self::upgraded_for(UntrustedSource::Player, time)
     }
 
-    fn upgraded_for(submitter: Submitter, time: u64) -> Self {
-        let mut log = Self { state: State::default(), slot: Slot(0), submitter };
+    fn upgraded_for(source: UntrustedSource, time: u64) -> Self {
+        let mut log = Self { state: State::default(), slot: Slot(0), source };
         log.apply(0, workload::genesis());
-        log.apply(0, Item::Raise(FeatureLevel(submitter.scoped_since().0 - 1)));
+        log.apply(0, Item::Raise(FeatureLevel(source.scoped_since().0 - 1)));
         assert!(log.takes_effect(0, log.admit(1, 9_000)));
-        log.apply(time, Item::Raise(submitter.scoped_since()));
+        log.apply(time, Item::Raise(source.scoped_since()));
         log
     }
 
@@ -46,7 +46,7 @@ impl Log {
         let number = RequestNo(number);
         let mut ticket =
             Ticket { client: PLAIN, number, floor: number, deadline: Millis(deadline), player: named("sid") };
-        self.state.scope_client(Millis(now), self.submitter, &mut ticket, SCOPED);
+        self.state.scope_client(Millis(now), self.source, &mut ticket, SCOPED);
         ticket
     }
 
@@ -61,8 +61,8 @@ fn write(ticket: Ticket) -> Item {
 
 #[test]
 fn a_retry_across_the_upgrade_keeps_its_id_and_later_commands_are_scoped() {
-    for submitter in [Submitter::Player, Submitter::Gateway] {
-        let mut log = Log::upgraded_for(submitter, UPGRADE);
+    for source in [UntrustedSource::Player, UntrustedSource::Gateway] {
+        let mut log = Log::upgraded_for(source, UPGRADE);
         assert!(!log.takes_effect(UPGRADE, log.admit(1, 20_000)));
 
         log.apply(3 * RETENTION_MS, Item::Tick(1));
@@ -72,7 +72,7 @@ fn a_retry_across_the_upgrade_keeps_its_id_and_later_commands_are_scoped() {
 
 #[test]
 fn a_shard_that_was_idle_since_the_upgrade_neither_answers_nor_applies_under_the_plain_id() {
-    let mut log = Log::upgraded_for(Submitter::Gateway, UPGRADE);
+    let mut log = Log::upgraded_for(UntrustedSource::Gateway, UPGRADE);
     let now = 6 * RETENTION_MS;
     let first = log.admit_at(now, 1, now + 9_000);
     assert!(!log.state.has_outcome(Millis(now), &first));

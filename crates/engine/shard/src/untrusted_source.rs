@@ -1,17 +1,17 @@
-//! Who submits tickets whose client ids a player can choose.
+//! The sources of client ids that a player can choose.
 
 use primitives::FeatureLevel;
 
-/// Who has submitted a ticket with a client id that its player can choose.
+/// Where a client id comes from that its player can choose, and that must therefore be scoped by player.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Submitter {
+pub enum UntrustedSource {
     /// The player's own connection.
     Player,
     /// A gateway.
     Gateway,
 }
 
-impl Submitter {
+impl UntrustedSource {
     pub(crate) const ALL: [Self; 2] = [Self::Player, Self::Gateway];
 
     /// The feature level from which its client ids are scoped.
