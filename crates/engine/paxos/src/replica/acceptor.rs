@@ -42,8 +42,11 @@ impl Replica {
         self.send_after(from, promise);
     }
 
+    /// Phase 2 at an acceptor: follows the ballot, votes, learns what is chosen, and acknowledges.
     pub(super) fn on_accept(&mut self, from: NodeId, ballot: Ballot, start: Slot, at: Slot, values: Run, marks: Marks) {
         let Some(following) = self.follow(from, ballot, start) else { return };
+
+        // Acknowledgements are cumulative, so none could report a vote behind a gap. The leader sends those values again.
         let gap = at > following.through.next();
         if !gap {
             for (slot, value) in (at.0..).map(Slot).zip(values) {
@@ -53,6 +56,9 @@ impl Replica {
                 self.accept(slot, ballot, value);
             }
         }
+
+        // The watermark counts only as far as this replica has voted, so it follows the votes. The acknowledgement comes last, because it
+        // waits for the records that precede it.
         self.learn_watermark(from, marks);
         self.acknowledge(gap);
     }
@@ -86,8 +92,7 @@ impl Replica {
     }
 
     pub(super) fn refuse(&mut self, to: NodeId, ballot: Ballot) {
-        let promised = self.promised;
-        self.send(to, Message::Refuse { ballot, promised });
+        self.send(to, Message::Refuse { ballot, promised: self.promised });
     }
 
     /// Follows `ballot` if it is the highest promised, or higher. What was accepted under it before a restart counts.
@@ -125,14 +130,14 @@ impl Replica {
             return;
         }
         following.through = slot;
-        let chosen = self.chosen;
-        self.persist(Record::Accept { slot, ballot, value: value.clone(), chosen });
+        self.persist(Record::Accept { slot, ballot, value: value.clone(), chosen: self.chosen });
         self.tail.insert(slot, Entry { ballot, value });
     }
 
     /// Counts what a leader says is chosen, as far as this replica has accepted it under that leader's ballot.
     fn learn_watermark(&mut self, from: NodeId, Marks { chosen, kept }: Marks) {
         let following = self.following.expect("follows whoever tells it a watermark");
+        // Before the ballot's first slot, this replica may hold values of earlier ballots that were never chosen. It fetches those slots.
         if following.start <= self.chosen.next() {
             self.advance_chosen(chosen.min(following.through));
         }

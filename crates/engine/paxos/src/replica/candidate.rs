@@ -64,8 +64,7 @@ impl Replica {
     pub fn resign(&mut self) -> Result<Ballot, NotLeader> {
         let Role::Leader(leadership) = &self.role else { return Err(NotLeader) };
         let ballot = leadership.ballot;
-        self.role = Role::Follower;
-        self.following = None;
+        self.step_down();
         Ok(ballot)
     }
 
@@ -83,8 +82,7 @@ impl Replica {
         }
         // What the successor holds is chosen. If it did not know that, it would have to ask before it can lead.
         self.send_watermark(to);
-        self.role = Role::Follower;
-        self.following = None;
+        self.step_down();
         self.send(to, Message::TakeOver { ballot });
         self.check();
         Ok(())
@@ -165,10 +163,7 @@ impl Replica {
     pub(super) fn on_refuse(&mut self, ballot: Ballot, promised: Ballot) {
         self.highest = self.highest.max(promised);
         match &self.role {
-            Role::Candidate(candidacy) if candidacy.ballot == ballot => {
-                self.role = Role::Follower;
-                self.following = None;
-            }
+            Role::Candidate(candidacy) if candidacy.ballot == ballot => self.step_down(),
             Role::Leader(leadership) if leadership.ballot == ballot => self.stand_again(),
             Role::Follower | Role::PreVoting(_) | Role::Candidate(_) | Role::Leader(_) => {}
         }
@@ -257,12 +252,15 @@ impl Replica {
             let target = promise.chosen;
             return self.fetch(node, target);
         }
-        let (ballot, start) = (candidacy.ballot, self.chosen.next());
-        let mut open = self.open_slots(candidacy);
+        self.begin_leading(candidacy.ballot, self.open_slots(candidacy));
+    }
+
+    /// Ends phase 1, which has reported the `open` values, and begins phase 2.
+    fn begin_leading(&mut self, ballot: Ballot, mut open: Vec<Value>) {
         if let Some(change) = open.iter().position(|value| matches!(value, Value::Reconfigure(_))) {
             open.truncate(change + 1);
         }
-        self.role = Role::Leader(Leadership::new(ballot, start, &self.peers()));
+        self.role = Role::Leader(Leadership::new(ballot, self.chosen.next(), &self.peers()));
         self.catchup = None;
         // The leader proposes what phase 1 reported, with the gaps filled, and then a no-op of its own: once that is chosen, everything
         // before it is chosen too. After a configuration change nothing may be proposed, and nothing needs to be.

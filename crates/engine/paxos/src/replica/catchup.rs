@@ -5,7 +5,7 @@
 //! turn). After a snapshot, its source is asked first and retried longer: its log continues where the snapshot ends, while another peer's
 //! may begin later and cost a second snapshot.
 
-use super::{Effect, Entry, Replica, Role};
+use super::{Effect, Entry, Replica};
 use crate::{Ballot, Message, NodeId, Record, Slot, Value};
 
 /// One message of a catch-up carries about this many bytes.
@@ -251,8 +251,7 @@ impl Replica {
     /// Gives up the role that this replica had or sought in its configuration: `from`, which holds everything up to
     /// `target`, says that the configuration is history.
     fn fall_behind(&mut self, from: NodeId, target: Slot) {
-        self.role = Role::Follower;
-        self.following = None;
+        self.step_down();
         self.fetch(from, target);
     }
 }

@@ -105,6 +105,11 @@ impl Leadership {
     fn last(&self) -> Slot {
         self.next.prev()
     }
+
+    /// The slot through which the votes of `node` are known to be durable.
+    fn voted_through(&self, node: NodeId) -> Slot {
+        if node == self.ballot.node { self.synced } else { self.peers.get(&node).map_or(Slot::ZERO, |peer| peer.acked) }
+    }
 }
 
 impl Replica {
@@ -121,10 +126,7 @@ impl Replica {
 
     /// How many slots are proposed and not yet chosen.
     pub fn in_flight(&self) -> u64 {
-        match &self.role {
-            Role::Leader(leadership) => leadership.last().0 - self.chosen.0,
-            _ => 0,
-        }
+        self.leadership().map_or(0, |leadership| leadership.last().0 - self.chosen.0)
     }
 
     /// The size of the entries in memory.
@@ -140,10 +142,7 @@ impl Replica {
     /// How many of the slots that this leader has proposed `node` lacks; `None` if `node` has not acknowledged anything
     /// yet, or this replica does not lead.
     pub fn lag(&self, node: NodeId) -> Option<u64> {
-        match &self.role {
-            Role::Leader(leadership) => leadership.lag(node),
-            _ => None,
-        }
+        self.leadership()?.lag(node)
     }
 
     /// Whether `node` is a voter without which this leader has chosen its latest slot. The other voters were a quorum, so Accepts to
@@ -157,18 +156,12 @@ impl Replica {
     /// covers everything known to be chosen, and everything that former leaders may have left. The read still needs a
     /// lease or a confirmation.
     pub fn read_index(&self) -> Option<Slot> {
-        match &self.role {
-            Role::Leader(leadership) => Some(self.chosen.max(leadership.first_noop)),
-            _ => None,
-        }
+        self.leadership().map(|leadership| self.chosen.max(leadership.first_noop))
     }
 
     /// The slot up to which former leaders may have left something, if this replica leads.
     pub fn inherited(&self) -> Option<Slot> {
-        match &self.role {
-            Role::Leader(leadership) => Some(leadership.first_noop),
-            _ => None,
-        }
+        self.leadership().map(|leadership| leadership.first_noop)
     }
 
     /// How far the log is chosen, if this replica leads and the values that former leaders left are chosen too.
@@ -196,10 +189,8 @@ impl Replica {
         let asks = leadership.reads.asked > leadership.reads.sent;
         if asks {
             leadership.reads.sent = leadership.reads.asked;
-            let (ballot, round) = (leadership.ballot, leadership.reads.sent);
-            for peer in self.voters() {
-                self.send(peer, Message::Confirm { ballot, round });
-            }
+            self.send_confirms(&|_| true);
+            // A single voter is a quorum by itself.
             self.count_confirmations();
         }
         asks
@@ -238,41 +229,54 @@ impl Replica {
         self.inquire(alive);
         self.retry_candidacy(alive);
         self.count_promises();
-        if let Role::Leader(leadership) = &mut self.role {
-            let last = leadership.last();
-            let mut behind = Vec::new();
-            for (&node, peer) in leadership.peers.iter_mut().filter(|(node, _)| alive(**node)) {
-                peer.rewound = None;
-                // Recent messages are still under way: only a voter that has not moved since the last retry has lost something.
-                let moved = peer.seen != Some(peer.acked);
-                peer.seen = Some(peer.acked);
-                if peer.acked < last && !moved {
-                    behind.push((node, peer.acked));
-                }
-            }
-            for (node, acked) in behind {
-                self.resend(node, acked);
-            }
-            // A restarted voter with nothing to resend reports its state only in reply to a watermark.
-            self.broadcast_watermark(|peer, chosen| peer.chosen < chosen || !peer.heard && peer.acked >= last, alive);
-            if let Role::Leader(leadership) = &self.role
-                && leadership.reads.confirmed < leadership.reads.sent
-            {
-                let (ballot, round) = (leadership.ballot, leadership.reads.sent);
-                for peer in self.voters().into_iter().filter(|&peer| alive(peer)) {
-                    self.send(peer, Message::Confirm { ballot, round });
-                }
-            }
-        }
+        self.retry_accepts(alive);
+        self.send_confirms(alive);
         self.check();
     }
 
+    pub(super) fn leadership(&self) -> Option<&Leadership> {
+        if let Role::Leader(leadership) = &self.role { Some(leadership) } else { None }
+    }
+
+    /// Sends each living member the open slots and the watermark that it seems to have lost.
+    fn retry_accepts(&mut self, alive: &dyn Fn(NodeId) -> bool) {
+        let Role::Leader(leadership) = &mut self.role else { return };
+        let last = leadership.last();
+        let mut behind = Vec::new();
+        for (&node, peer) in leadership.peers.iter_mut().filter(|(node, _)| alive(**node)) {
+            peer.rewound = None;
+            // Recent messages are still under way: only a voter that has not moved since the last retry has lost something.
+            let moved = peer.seen.replace(peer.acked) != Some(peer.acked);
+            if peer.acked < last && !moved {
+                behind.push((node, peer.acked));
+            }
+        }
+        for (node, acked) in behind {
+            self.resend(node, acked);
+        }
+
+        // A restarted voter with nothing to resend reports its state only in reply to a watermark.
+        self.broadcast_watermark(|peer, chosen| peer.chosen < chosen || !peer.heard && peer.acked >= last, alive);
+    }
+
+    /// Asks the living voters to confirm the latest round of reads, unless a quorum has done so.
+    fn send_confirms(&mut self, alive: &dyn Fn(NodeId) -> bool) {
+        let Some(leadership) = self.leadership().filter(|it| it.reads.confirmed < it.reads.sent) else { return };
+        let confirm = Message::Confirm { ballot: leadership.ballot, round: leadership.reads.sent };
+        for peer in self.voters().into_iter().filter(|&peer| alive(peer)) {
+            self.send(peer, confirm.clone());
+        }
+    }
+
+    /// Phase 2 at the leader: notes how far `from` has voted, and counts the votes.
     pub(super) fn on_ack(&mut self, from: NodeId, ballot: Ballot, through: Slot, held: AckedPrefix, gap: bool) {
         let Role::Leader(leadership) = &mut self.role else { return };
         if leadership.ballot != ballot || through > leadership.last() {
             // An acknowledgement of another ballot counts for nothing here, nor does one of slots that were never proposed.
             return;
         }
+
+        // Acknowledgements may arrive out of order, so a late one must not take anything back.
         let Some(peer) = leadership.peers.get_mut(&from) else { return };
         peer.heard = true;
         peer.acked = peer.acked.max(through);
@@ -282,6 +286,8 @@ impl Replica {
         if behind {
             peer.rewound = Some(through);
         }
+
+        // Counting comes first, because `kept` cannot pass what is chosen, and chosen slots are not sent again.
         self.count_votes();
         self.update_kept();
         if behind {
@@ -304,6 +310,8 @@ impl Replica {
         let Role::Leader(leadership) = &self.role else { unreachable!("only a leader proposes") };
         let (ballot, start, at) = (leadership.ballot, leadership.start, leadership.next);
         let (chosen, kept) = (self.chosen, self.kept);
+
+        // The leader votes like any acceptor.
         let mut slot = at;
         for value in values.iter() {
             let token = self.persist(Record::Accept { slot, ballot, value: value.clone(), chosen });
@@ -313,12 +321,15 @@ impl Replica {
             slot = slot.next();
             leadership.next = slot;
         }
-        let (configuration, effects) = (self.configuration.number, &mut self.effects);
+
+        // The Accepts do not wait for that vote to be durable, so all members write at the same time. If the leader crashes and forgets the
+        // value, it cannot propose another under this ballot: its promise is durable, and its next ballot is higher.
+        let configuration = self.configuration.number;
         let Role::Leader(leadership) = &mut self.role else { unreachable!("nothing above changes the role") };
         for (&to, peer) in &mut leadership.peers {
             peer.sent_watermark = chosen;
             let message = Message::Accept { ballot, start, at, values: values.clone(), chosen, kept };
-            effects.push_back(Effect::Send { to, configuration, message, after: None });
+            self.effects.push_back(Effect::Send { to, configuration, message, after: None });
         }
         slot.prev()
     }
@@ -333,20 +344,13 @@ impl Replica {
 
     /// Counts the votes; the leader's own vote counts as far as it is durable.
     pub(super) fn count_votes(&mut self) {
-        let (me, durable) = (self.me, self.durable);
         let Role::Leader(leadership) = &mut self.role else { return };
-        while leadership.unsynced.front().is_some_and(|&(token, _)| token <= durable) {
-            if let Some((_, slot)) = leadership.unsynced.pop_front() {
-                leadership.synced = slot;
-            }
+        while let Some((_, slot)) = leadership.unsynced.pop_front_if(|(token, _)| *token <= self.durable) {
+            leadership.synced = slot;
         }
-        let chosen = self.configuration.quorum.highest_accepted(|node| {
-            if node == me {
-                leadership.synced
-            } else {
-                leadership.peers.get(&node).map_or(Slot::ZERO, |peer| peer.acked)
-            }
-        });
+
+        // The quorum need not include the leader, so a slow disk here does not delay the slot.
+        let chosen = self.configuration.quorum.highest_accepted(|node| leadership.voted_through(node));
         if chosen > self.chosen {
             leadership.peers.values_mut().for_each(|peer| peer.is_spare = peer.acked < chosen);
         }
@@ -405,18 +409,16 @@ impl Replica {
     }
 
     pub(super) fn broadcast_watermark(&mut self, needs: impl Fn(&Peer, Slot) -> bool, alive: &dyn Fn(NodeId) -> bool) {
-        let (chosen, kept) = (self.chosen, self.kept);
         let Role::Leader(leadership) = &mut self.role else { return };
-        let (ballot, start) = (leadership.ballot, leadership.start);
         let mut recipients = Vec::new();
         for (&node, peer) in leadership.peers.iter_mut().filter(|(node, _)| alive(**node)) {
-            if needs(peer, chosen) {
-                peer.sent_watermark = chosen;
+            if needs(peer, self.chosen) {
+                peer.sent_watermark = self.chosen;
                 recipients.push(node);
             }
         }
         for node in recipients {
-            self.send(node, Message::Watermark { ballot, start, chosen, kept });
+            self.send_watermark(node);
         }
     }
 }

@@ -85,8 +85,7 @@ impl Replica {
             return self.check();
         }
         if self.is_leader() {
-            self.role = Role::Follower;
-            self.following = None;
+            self.step_down();
         }
         self.tail.truncate_through(slot);
         self.chosen = slot;
@@ -154,9 +153,8 @@ impl Replica {
         }
         self.configuration = next;
         self.tail.forget_earlier(self.configuration.number, self.chosen);
-        self.following = None;
         self.chosen_past_change = false;
-        self.role = Role::Follower;
+        self.step_down();
         if led && self.votes() {
             self.stand_again();
         }
@@ -173,9 +171,6 @@ impl Replica {
     /// The ballot under which this leader may hold a lease; `None` once it no longer leads, or has proposed the end of its
     /// configuration.
     pub fn may_lease(&self) -> Option<Ballot> {
-        match &self.role {
-            Role::Leader(leadership) if !leadership.reconfiguring => Some(leadership.ballot),
-            _ => None,
-        }
+        self.leadership().filter(|leadership| !leadership.reconfiguring).map(|leadership| leadership.ballot)
     }
 }

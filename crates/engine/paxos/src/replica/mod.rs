@@ -267,6 +267,8 @@ impl Replica {
             self.safe = self.safe.max(safe);
         }
         self.update_kept();
+
+        // A replica's own promise and its own votes count only once they are durable, so this write may complete a quorum.
         match self.role {
             Role::Candidate(_) => self.count_promises(),
             Role::Leader(_) => self.count_votes(),
@@ -405,9 +407,16 @@ impl Replica {
         matches!(self.role, Role::PreVoting(_) | Role::Candidate(_))
     }
 
+    /// Gives up the role that this replica has or seeks, and follows no leader until it hears from one.
+    fn step_down(&mut self) {
+        self.role = Role::Follower;
+        self.following = None;
+    }
+
     fn persist(&mut self, record: Record) -> Token {
         self.appended.0 += 1;
         let token = self.appended;
+        // A restart learns from the records what is chosen, so `safe` advances only as they become durable.
         let chosen = match &record {
             Record::Promise { .. } | Record::Retire => Slot::ZERO,
             Record::Accept { chosen, .. } => *chosen,
