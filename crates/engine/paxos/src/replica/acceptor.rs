@@ -129,6 +129,9 @@ impl Replica {
             }
             return;
         }
+        debug_assert_eq!(ballot, self.promised, "a vote for slot {slot} outside the promised ballot");
+        debug_assert!(slot > self.chosen, "a vote for slot {slot}, which is chosen");
+        debug_assert_eq!(slot, following.through.next(), "a vote behind a gap");
         following.through = slot;
         self.persist(Record::Accept { slot, ballot, value: value.clone(), chosen: self.chosen });
         self.tail.insert(slot, Entry { ballot, value });

@@ -56,7 +56,7 @@ impl Replica {
             self.send(peer, Message::PreVote { ballot });
         }
         self.count_pre_vote(liveness);
-        self.check();
+        self.check_invariants();
     }
 
     /// Stops leading without naming a successor (the host saw that this leader has no quorum). No node will ever lead
@@ -84,7 +84,7 @@ impl Replica {
         self.send_watermark(to);
         self.step_down();
         self.send(to, Message::TakeOver { ballot });
-        self.check();
+        self.check_invariants();
         Ok(())
     }
 
@@ -257,6 +257,7 @@ impl Replica {
 
     /// Ends phase 1, which has reported the `open` values, and begins phase 2.
     fn begin_leading(&mut self, ballot: Ballot, mut open: Vec<Value>) {
+        debug_assert_eq!(ballot, self.promised, "a later promise ends a candidacy");
         if let Some(change) = open.iter().position(|value| matches!(value, Value::Reconfigure(_))) {
             open.truncate(change + 1);
         }

@@ -227,7 +227,7 @@ impl Replica {
         if number > self.configuration.number {
             self.hear_of(from, number);
         }
-        self.check();
+        self.check_invariants();
     }
 
     pub(super) fn hear_of(&mut self, from: NodeId, number: u64) {

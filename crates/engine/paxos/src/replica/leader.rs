@@ -1,7 +1,7 @@
 //! The leader role: proposals, votes, watermarks, retransmission, and reads confirmed by a quorum.
 
 use super::{Effect, Entry, NotLeader, ReadTicket, Replica, Role, Token};
-use crate::{Ballot, Message, NodeId, Record, Run, Slot, Value};
+use crate::{Ballot, Message, NodeId, QuorumSystem, Record, Run, Slot, Value};
 use std::collections::{BTreeMap, VecDeque};
 
 /// A message that sends values again carries about this many bytes.
@@ -102,13 +102,30 @@ impl Leadership {
         Some(self.last().0.saturating_sub(held.0))
     }
 
-    fn last(&self) -> Slot {
+    pub fn last(&self) -> Slot {
         self.next.prev()
     }
 
     /// The slot through which the votes of `node` are known to be durable.
     fn voted_through(&self, node: NodeId) -> Slot {
         if node == self.ballot.node { self.synced } else { self.peers.get(&node).map_or(Slot::ZERO, |peer| peer.acked) }
+    }
+
+    /// Checks the count of votes against what the replica takes to be `chosen` and `durable`.
+    pub fn check_invariants(&self, quorum: &QuorumSystem, chosen: Slot, durable: Token) {
+        let has_quorum = |slot| quorum.accept_quorum_where(|node| self.voted_through(node) >= slot);
+        assert!(has_quorum(chosen), "no accept quorum has voted for slot {chosen}");
+        assert!(!has_quorum(chosen.next()), "the votes for the slot after {chosen} were not counted");
+
+        let last = self.last();
+        assert!((self.start..=last).contains(&self.first_noop), "reads wait for {}, not proposed", self.first_noop);
+        assert_eq!(self.synced.0 + self.unsynced.len() as u64, last.0, "each own vote is synced or unsynced");
+        assert!(self.unsynced.front().is_none_or(|&(token, _)| token > durable), "a durable vote was not counted");
+        for (node, peer) in &self.peers {
+            assert!(peer.acked <= last, "{node} acknowledged {} but the last proposal is {last}", peer.acked);
+            assert!(peer.sent_watermark <= chosen, "told {node} of {} but chosen {chosen}", peer.sent_watermark);
+        }
+        assert!((self.reads.sent..=self.reads.sent + 1).contains(&self.reads.asked), "{:?} skip a round", self.reads);
     }
 }
 
@@ -120,7 +137,7 @@ impl Replica {
             return Err(NotLeader);
         }
         let slot = self.propose_all(Run::One([value]));
-        self.check();
+        self.check_invariants();
         Ok(slot)
     }
 
@@ -231,7 +248,7 @@ impl Replica {
         self.count_promises();
         self.retry_accepts(alive);
         self.send_confirms(alive);
-        self.check();
+        self.check_invariants();
     }
 
     pub(super) fn leadership(&self) -> Option<&Leadership> {
@@ -310,6 +327,7 @@ impl Replica {
         let Role::Leader(leadership) = &self.role else { unreachable!("only a leader proposes") };
         let (ballot, start, at) = (leadership.ballot, leadership.start, leadership.next);
         let (chosen, kept) = (self.chosen, self.kept);
+        debug_assert!(!values.is_empty() && !leadership.reconfiguring, "nothing may be proposed at slot {at}");
 
         // The leader votes like any acceptor.
         let mut slot = at;

@@ -35,7 +35,7 @@ impl Replica {
         let next = Configuration { number: self.configuration.number + 1, ..next };
         let slot = self.propose_all(Run::One([Value::Reconfigure(Box::new(next))]));
         self.mark_reconfiguring();
-        self.check();
+        self.check_invariants();
         Ok(slot)
     }
 
@@ -82,7 +82,7 @@ impl Replica {
         }
         self.delivered = slot;
         if slot <= self.chosen {
-            return self.check();
+            return self.check_invariants();
         }
         if self.is_leader() {
             self.step_down();
@@ -105,7 +105,7 @@ impl Replica {
             self.fetch(from, if more { catchup.target.max(slot.next()) } else { catchup.target });
         }
         self.count_promises();
-        self.check();
+        self.check_invariants();
     }
 
     /// Notes that the log through this slot is gone.

@@ -14,16 +14,15 @@
 //! * **Watermarks name their ballot**: a replica counts a slot below the watermark as chosen only if it accepted the
 //!   slot's value under that ballot; it fetches the rest.
 //!
-//! # Invariants (asserted after every step)
+//! # Invariants
 //!
-//! * one value per (slot, ballot); a chosen slot never changes its value;
-//! * every accepted ballot is at most the promised one;
-//! * delivered <= chosen; kept <= chosen;
-//! * a leader's start is at most its chosen + 1, and everything from there to its last slot is accepted under its ballot.
+//! A slot has one value per ballot, and a chosen slot never changes its value. `invariants.rs` has the relations that are asserted after
+//! every step.
 
 mod acceptor;
 mod candidate;
 mod catchup;
+mod invariants;
 mod leader;
 mod membership;
 mod tail;
@@ -226,7 +225,7 @@ impl Replica {
         if self.admits(from, configuration, &message) {
             self.dispatch(from, configuration, message, liveness);
         }
-        self.check();
+        self.check_invariants();
     }
 
     fn dispatch(&mut self, from: NodeId, configuration: u64, message: Message, liveness: &mut dyn Liveness) {
@@ -274,7 +273,7 @@ impl Replica {
             Role::Leader(_) => self.count_votes(),
             Role::Follower | Role::PreVoting(_) => {}
         }
-        self.check();
+        self.check_invariants();
     }
 
     /// Notes that a checkpoint with everything up to `slot` is durable.
@@ -282,7 +281,7 @@ impl Replica {
         assert!(slot <= self.delivered, "checkpointed {slot} but delivered {}", self.delivered);
         self.safe = self.safe.max(slot);
         self.update_kept();
-        self.check();
+        self.check_invariants();
     }
 
     /// The next effect to carry out, if any.
@@ -427,7 +426,12 @@ impl Replica {
         token
     }
 
+    /// Sends `message` at once, so it must not vouch for anything on this replica's disk.
     fn send(&mut self, to: NodeId, message: Message) {
+        debug_assert!(
+            !matches!(message, Message::Prepare { .. } | Message::Promise { .. } | Message::Ack { .. }),
+            "{message:?} must wait for the disk"
+        );
         let configuration = self.configuration.number;
         self.effects.push_back(Effect::Send { to, configuration, message, after: None });
     }
@@ -452,6 +456,7 @@ impl Replica {
     /// Counts everything through `to` as chosen; the caller knows that the values are here.
     fn advance_chosen(&mut self, to: Slot) {
         if to > self.chosen {
+            debug_assert!(self.tail.holds_all(self.chosen, to), "slot {to} is chosen without the values up to it");
             let before = std::mem::replace(&mut self.chosen, to);
             let change = self.tail.change_between(before, to);
             self.chosen_past_change = true;
@@ -475,29 +480,5 @@ impl Replica {
     fn advance_kept(&mut self, kept: Slot) {
         self.kept = self.kept.max(kept.min(self.chosen));
         self.tail.forget(self.delivered, self.kept);
-    }
-
-    fn check(&self) {
-        assert!(self.delivered <= self.chosen, "delivered {} but chosen {}", self.delivered, self.chosen);
-        assert!(self.safe <= self.chosen, "would know {} chosen after a crash, now {}", self.safe, self.chosen);
-        assert!(self.kept <= self.chosen, "kept {} but chosen {}", self.kept, self.chosen);
-        assert!(self.durable <= self.appended);
-        if let Some(following) = &self.following {
-            assert!(following.ballot <= self.promised, "follows {} but promised {}", following.ballot, self.promised);
-        }
-        if let Role::Leader(leadership) = &self.role {
-            assert!(leadership.ballot == self.promised, "leads {} but promised {}", leadership.ballot, self.promised);
-            assert!(
-                leadership.start <= self.chosen.next(),
-                "leads from {} but chosen {}",
-                leadership.start,
-                self.chosen
-            );
-            assert!(
-                !leadership.reconfiguring || leadership.next == leadership.change_at.next(),
-                "proposed after a configuration change"
-            );
-            assert!(self.chosen < leadership.next, "chosen {} beyond the last proposal", self.chosen);
-        }
     }
 }

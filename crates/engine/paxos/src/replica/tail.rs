@@ -75,6 +75,12 @@ impl Tail {
         self.search(slot).ok().map(|index| &self.entries[index].1)
     }
 
+    /// Whether every slot after `after` and up to `through` is here. The entries are sorted, so the positions of both ends tell.
+    pub fn holds_all(&self, after: Slot, through: Slot) -> bool {
+        let ends = || self.search(after.next()).ok().zip(self.search(through).ok());
+        through <= after || ends().is_some_and(|(first, last)| (last - first) as u64 == through.0 - after.next().0)
+    }
+
     /// The configuration change among these slots, if there is one: its slot, whether it was learned, and the configuration it names.
     /// (There is at most one, since nothing is proposed after a change.)
     pub fn change_between(&self, after: Slot, through: Slot) -> Option<(Slot, bool, Box<Configuration>)> {
@@ -134,6 +140,7 @@ impl Tail {
         while let Some((_, entry)) = self.entries.pop_front_if(|(slot, _)| may_go(*slot, *bytes)) {
             *bytes -= entry.value.len() + OVERHEAD;
         }
+        debug_assert_eq!(self.entries.is_empty(), self.bytes == 0, "{} bytes are counted", self.bytes);
         if self.entries.is_empty() && self.entries.capacity() > IDLE_CAPACITY {
             self.entries = VecDeque::new();
         }
