@@ -55,9 +55,15 @@ impl Replica {
         }
     }
 
+    /// Applies one batch, shows its events to the parts that follow the state, and answers its waiters.
     fn apply_batch(&mut self, chosen: &Chosen) {
-        let (slot, last, holds_directory) = (chosen.slot, self.machine.buckets().1, self.machine.holds(HOME));
+        // The batch may change the shard's range, so these are read first.
+        let last_bucket = self.machine.buckets().1;
+        let holds_directory = self.machine.holds(HOME);
+        let slot = chosen.slot;
         let Applied { results, events } = self.machine.apply(chosen);
+
+        // Only a leader reports orders and talks to other shards. Every replica serves reads and subscriptions.
         if self.leadership.leads() {
             for (item, result) in chosen.batch.items.iter().zip(&results).filter(|_| holds_directory) {
                 if let (Item::Order(order), ItemResult::Ordered(Ok(job))) = (item, result) {
@@ -70,6 +76,7 @@ impl Replica {
         }
         self.reads.observe(slot, &events);
         self.notify_subscribers(&events);
+
         match self.proposals.finish(slot) {
             Some((ours, waiters)) if ours == chosen.bytes => {
                 for ((waiter, result), item) in waiters.into_iter().zip(results).zip(&chosen.batch.items) {
@@ -80,7 +87,9 @@ impl Replica {
             Some((_, waiters)) => Waiter::refuse_all(waiters, &Refusal::Deposed, &mut self.effects),
             None => {}
         }
-        if self.machine.buckets().1 != last || self.state().frozen() == Some(slot) {
+
+        // A freeze refuses everything in flight, so the waiters of this batch must have their answers by now.
+        if self.machine.buckets().1 != last_bucket || self.state().frozen() == Some(slot) {
             self.note_range_change(slot);
         }
     }

@@ -34,7 +34,7 @@ impl CheckpointProgress {
         self.writing.is_some() && self.changes_range || self.installing
     }
 
-    pub fn is_writing(&self) -> bool {
+    fn is_writing(&self) -> bool {
         self.writing.is_some() || self.installing
     }
 }
@@ -74,6 +74,11 @@ impl Replica {
     /// Whether a split or merge has yet to be stored. It must precede any later delta.
     pub fn has_unstored_range_change(&self) -> bool {
         self.machine.has_range_changes()
+    }
+
+    /// Whether no delta or snapshot is being written, and no split or merge waits to be stored.
+    pub(super) fn is_checkpoint_settled(&self) -> bool {
+        !self.checkpoint.is_writing() && !self.has_unstored_range_change()
     }
 
     /// The delta up to `slot` is durable.
@@ -155,10 +160,6 @@ impl Replica {
     pub fn evict_cold(&mut self, bytes: usize) -> usize {
         let bytes = bytes.saturating_sub(self.reads.view_bytes());
         self.reads.drop_views();
-        if self.checkpoint.is_writing() || self.has_unstored_range_change() {
-            0
-        } else {
-            self.machine.evict_cold(bytes)
-        }
+        if self.is_checkpoint_settled() { self.machine.evict_cold(bytes) } else { 0 }
     }
 }

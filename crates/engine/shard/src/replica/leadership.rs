@@ -275,22 +275,23 @@ impl Replica {
         Some(next.max(now.plus(DUE_ACTIONS_INTERVAL)))
     }
 
+    /// Makes batches of the queue and proposes each as one slot, until the queue is empty or deferred, or the window is full.
     pub(super) fn propose(&mut self, wall: Millis, context: &StepContext<'_>) {
         let now = context.now;
         let readable = context.cluster.max(self.state().level());
         while let Some((mut items, waiters)) = self.proposals.next_batch(context, &self.paxos) {
             let newest = items.iter().map(Item::since).max().unwrap_or_default();
             assert!(newest <= readable, "an item of level {newest} while some program reads only level {readable}");
-            let (time, count) = (self.log_clock.timestamp(now, wall.max(self.machine.state().log_time())), items.len());
+            let time = self.log_clock.timestamp(now, wall.max(self.machine.state().log_time()));
             self.meter_batch(now, &items);
 
-            // It comes last, because it has no waiter.
+            // Waiters are matched with items by position, so the causes, which have no waiter, come last.
             items.extend(self.cross_shard.causes_item(self.machine.state()));
             let batch = Batch { time, items };
             let bytes = batch.encode_for(self.state().level());
             let slot = self.paxos.propose(Value::Command(bytes.clone())).expect("leads, as it accepts proposals");
+            self.effects.push(Effect::Proposed { items: waiters.len() });
             self.proposals.note_proposed(slot, (batch, bytes), waiters);
-            self.effects.push(Effect::Proposed { items: count });
         }
     }
 }

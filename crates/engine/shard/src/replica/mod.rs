@@ -24,7 +24,6 @@ mod status;
 mod subscriptions;
 mod sweep;
 
-use crate::clock::Mono;
 use crate::context::StepContext;
 use crate::cross_shard::{self, CrossShard, Outgoing, ShardMessage};
 use crate::effect::{Effect, Effects};
@@ -129,41 +128,18 @@ impl Replica {
     /// Ends the replica's turn: proposes what has arrived, applies what is chosen, and answers. `wall` is the wall clock. `may_propose`
     /// is false while the disk is behind. `budget` is the number of fields that reads may still return in this turn.
     pub fn step(&mut self, wall: Millis, may_propose: bool, context: &StepContext<'_>, budget: &mut usize) {
-        let now = context.now;
+        // Leadership is settled first: a deposed leader refuses its queue, and a successor can catch up only if nothing more is proposed.
         self.sync_leadership();
-        self.hand_over(now);
+        self.hand_over(context.now);
         let may_propose = may_propose && !self.is_handing_over();
-        self.screen_deals(context);
-        self.unblock(now);
-        if may_propose {
-            if self.state().frozen().is_none() {
-                self.raise(context.cluster);
-                self.adopt(context.rules);
-                self.tick(now, wall);
-            }
-            self.propose(wall, context);
-        }
-        self.reads.note_proposed(self.proposals.proposed());
-        self.collect_paxos_effects();
+
+        self.propose_arrivals(wall, may_propose, context);
         self.apply();
-        self.unblock(now);
-        self.report_estates(context);
-        // The genesis may have been applied just now, and a single voter gets no message that would cause another step.
-        if may_propose && self.state().frozen().is_none() {
-            self.raise(context.cluster);
-        }
-        // Applying has made room in the proposal window.
-        if may_propose && self.has_queued() {
-            self.propose(wall, context);
-        }
-        self.log_clock.observe(now, self.state().log_time());
-        self.reads.wake(now, &self.paxos, &self.machine, &mut self.effects);
-        self.reads.serve(&mut self.paxos, &mut self.machine, context, budget, &mut self.effects);
-        // Reads without a lease need a confirmation, which a single voter gives itself at once.
-        if self.paxos.ask_confirmation() {
-            self.collect_paxos_effects();
-            self.reads.serve(&mut self.paxos, &mut self.machine, context, budget, &mut self.effects);
-        }
+        self.propose_follow_ups(wall, may_propose, context);
+        self.log_clock.observe(context.now, self.state().log_time());
+
+        // Reads and messages to other shards come after `apply`, because they wait for the slots and the events that it yields.
+        self.serve_reads(context, budget);
         if let Some(game) = self.machine.game().filter(|_| self.leadership.leads()) {
             self.cross_shard.send_due(wall.max(self.machine.state().log_time()), game);
         }
@@ -215,20 +191,54 @@ impl Replica {
         (cross_shard, cross_shard::Context { paxos, machine, proposals, effects, leads: leadership.leads() })
     }
 
-    fn screen_deals(&mut self, context: &StepContext<'_>) {
+    /// Proposes what has arrived or become due since the last step. Everything is queued first, so that it shares a batch.
+    fn propose_arrivals(&mut self, wall: Millis, may_propose: bool, context: &StepContext<'_>) {
         let (cross_shard, mut cx) = self.cross_shard();
         let missing = cross_shard.screen_deals(context.access, &mut cx);
+        cross_shard.unblock(context.now, &mut cx);
         self.machine.load(missing, &mut self.effects);
+
+        if may_propose {
+            if self.state().frozen().is_none() {
+                self.raise(context.cluster);
+                self.adopt(context.rules);
+                self.tick(context.now, wall);
+            }
+            self.propose(wall, context);
+        }
+
+        // A read that waits for a queued item now learns the item's slot, and one that waits for a quorum learns of its confirmation.
+        self.reads.note_proposed(self.proposals.proposed());
+        self.collect_paxos_effects();
     }
 
-    fn report_estates(&mut self, context: &StepContext<'_>) {
+    /// Proposes what applying has made possible. It is not left to the next step, because there may be no input to cause one.
+    fn propose_follow_ups(&mut self, wall: Millis, may_propose: bool, context: &StepContext<'_>) {
+        // An applied slot may have ended the transaction that blocks an item, or changed a player's estate.
         let (cross_shard, mut cx) = self.cross_shard();
+        cross_shard.unblock(context.now, &mut cx);
         cross_shard.report_estates(context.now, context.estate_rounds, &mut cx);
+
+        // The feature level can be raised only once the genesis is applied, which may have happened just now.
+        if may_propose && self.state().frozen().is_none() {
+            self.raise(context.cluster);
+        }
+        // Applying has made room in the proposal window.
+        if may_propose && self.has_queued() {
+            self.propose(wall, context);
+        }
     }
 
-    fn unblock(&mut self, now: Mono) {
-        let (cross_shard, mut cx) = self.cross_shard();
-        cross_shard.unblock(now, &mut cx);
+    /// Answers the reads that are ready. Watchers are woken first, because a woken watcher is served as a read.
+    fn serve_reads(&mut self, context: &StepContext<'_>, budget: &mut usize) {
+        self.reads.wake(context.now, &self.paxos, &self.machine, &mut self.effects);
+        self.reads.serve(&mut self.paxos, &mut self.machine, context, budget, &mut self.effects);
+
+        // Serving has found the reads that lack a lease. They share one confirmation, which a single voter gives itself at once.
+        if self.paxos.ask_confirmation() {
+            self.collect_paxos_effects();
+            self.reads.serve(&mut self.paxos, &mut self.machine, context, budget, &mut self.effects);
+        }
     }
 
     fn collect_paxos_effects(&mut self) {

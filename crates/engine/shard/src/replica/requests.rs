@@ -57,6 +57,8 @@ impl Replica {
             return self.submit(origin, envelope);
         };
 
+        // A retry gets its recorded outcome before any limit applies: a client must be able to learn what an overloaded shard has done. A
+        // retry of an attempt that is still in flight is proposed again, and `apply` finds it to be a repeat.
         let requests = self.machine.state().requests();
         if let Some(outcome) = requests.recorded(ticket, now) {
             self.answer(origin, outcome, &requests.decided_at(ticket));
@@ -65,6 +67,8 @@ impl Replica {
         if envelope.is_recall() {
             return Err(Refusal::Invalid { reason: "no answer to this request is recorded".to_owned() });
         }
+
+        // The queue is asked first, so that a write for which it has no place does not count against the player's quota.
         if !self.proposals.has_room() || !self.quotas.admit(now, requests, ticket, envelope.result_bytes()) {
             return Err(OVERLOADED);
         }

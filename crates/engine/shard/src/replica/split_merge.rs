@@ -43,7 +43,7 @@ impl Replica {
 
     /// Whether this shard is frozen, and none of its checkpoints is still to be written.
     pub fn is_ready_to_merge(&self) -> bool {
-        self.state().frozen().is_some() && !self.has_unstored_range_change() && !self.checkpoint.is_writing()
+        self.state().frozen().is_some() && self.is_checkpoint_settled()
     }
 
     /// Ends this replica, which is frozen.

@@ -2,6 +2,7 @@
 
 use super::reconfiguration::Incarnations;
 use super::*;
+use crate::clock::Mono;
 use crate::game::LazyPage;
 use crate::game::{EstateReport, PageError};
 use crate::log::proposals::MAX_QUEUED;
