@@ -254,6 +254,7 @@ impl Proposals {
         }
 
         let take = self.measure_batch();
+        debug_assert!((1..=MAX_BATCH_ITEMS).contains(&take), "a batch of {take} items");
         let rest = self.queue.len() - take;
         (self.deferred, self.deferred_until) = (self.deferred.min(rest), (rest > 0).then_some(Mono(0)));
 
@@ -287,6 +288,7 @@ impl Proposals {
             self.announced_slot = slot;
         }
         self.proposed_seq += (waiters.len() - urgent) as u64;
+        debug_assert!(self.in_flight.keys().next_back() < Some(&slot), "slot {slot} is proposed out of order");
         self.in_flight.insert(slot, Proposal { bytes, batch: Some(batch), waiters });
     }
 
@@ -309,5 +311,21 @@ impl Proposals {
     pub fn abandon(&mut self) -> impl Iterator<Item = Waiter> + use<> {
         self.announced_slot = Slot::ZERO;
         std::mem::take(&mut self.in_flight).into_values().flat_map(|proposal| proposal.waiters)
+    }
+
+    /// Checks the counters against the queue, and the batches in flight against the `last_proposed` slot of a replica that leads.
+    ///
+    /// [`MAX_QUEUED`] is no invariant: the leader's own items, and those that were admitted and then blocked, are queued regardless.
+    pub fn check_invariants(&self, last_proposed: Option<Slot>) {
+        let queued = self.queue.len();
+        let numbered = self.queued_seq - self.proposed_seq;
+        assert_eq!(numbered + self.urgent as u64, queued as u64, "each queued item is numbered or urgent");
+        assert!(self.announced_seq <= self.queued_seq, "item {} is announced but was never queued", self.announced_seq);
+        assert!(self.deferred <= queued, "{} of {queued} items are deferred", self.deferred);
+        assert!(queued > 0 || self.payload == 0, "an empty queue counts {} bytes", self.payload);
+
+        let last = self.in_flight.keys().next_back().copied();
+        assert!(last <= last_proposed, "a batch is in flight at {last:?} but Paxos has proposed {last_proposed:?}");
+        assert!(self.in_flight.len() <= MAX_IN_FLIGHT, "{} batches are in flight", self.in_flight.len());
     }
 }

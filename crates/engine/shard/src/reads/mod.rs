@@ -43,7 +43,7 @@ use wire::client::MAX_FIELDS;
 use wire::{AnswerBody, CheerCounts, Level, Query, Refusal, Reply};
 
 /// The most reads that wait for a confirmation, a proof or a chunk.
-const MAX_READS: usize = 16_384;
+pub(crate) const MAX_READS: usize = 16_384;
 /// How long a bounded or a session read waits for what it needs.
 pub const MAX_WAIT: Micros = Micros::from_ms(250);
 /// This many fields of a cached view cost as much of the budget as one field that must be encoded. Encoding a field takes 200

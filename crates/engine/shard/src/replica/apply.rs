@@ -61,7 +61,10 @@ impl Replica {
         let last_bucket = self.machine.buckets().1;
         let holds_directory = self.machine.holds(HOME);
         let slot = chosen.slot;
+        debug_assert!(slot <= self.paxos.chosen(), "slot {slot} is applied before it is chosen");
+        debug_assert!(!self.is_installing(), "slot {slot} is applied to a state that is being replaced");
         let Applied { results, events } = self.machine.apply(chosen);
+        debug_assert_eq!(results.len(), chosen.batch.items.len(), "each item of slot {slot} has a result");
 
         // Only a leader reports orders and talks to other shards. Every replica serves reads and subscriptions.
         if self.leadership.leads() {
@@ -79,6 +82,7 @@ impl Replica {
 
         match self.proposals.finish(slot) {
             Some((ours, waiters)) if ours == chosen.bytes => {
+                debug_assert!(waiters.len() <= results.len(), "a waiter of slot {slot} would get no answer");
                 for ((waiter, result), item) in waiters.into_iter().zip(results).zip(&chosen.batch.items) {
                     self.reply(waiter, item, result);
                 }

@@ -37,6 +37,13 @@ impl CheckpointProgress {
     fn is_writing(&self) -> bool {
         self.writing.is_some() || self.installing
     }
+
+    pub fn check_invariants(&self, applied: Slot) {
+        if let Some(writing) = self.writing {
+            assert!(writing <= applied, "writes a delta up to {writing} but applied {applied}");
+            assert!(!self.installing, "installs a snapshot while the delta up to {writing} is being written");
+        }
+    }
 }
 
 impl Replica {

@@ -12,9 +12,11 @@
 //! | `subscriptions` | what the host needs to serve subscriptions |
 //! | `sweep` | the leader's search for data to erase |
 //! | `status` | what the host may ask about the replica |
+//! | `invariants` | what holds after every step |
 
 mod apply;
 mod checkpoint;
+mod invariants;
 mod leadership;
 mod load;
 mod reconfiguration;
@@ -144,6 +146,10 @@ impl Replica {
             self.cross_shard.send_due(wall.max(self.machine.state().log_time()), game);
         }
         self.collect_paxos_effects();
+
+        if cfg!(debug_assertions) {
+            self.check_invariants(*budget);
+        }
     }
 
     /// Lets the next step propose the deferred items.

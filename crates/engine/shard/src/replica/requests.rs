@@ -76,6 +76,7 @@ impl Replica {
     }
 
     fn submit(&mut self, origin: Origin, envelope: Envelope) -> Result<(), Refusal> {
+        debug_assert!(self.takes_writes(), "only a leader queues a client's write");
         if !self.proposals.has_room_for(envelope.payload_bytes()) {
             return Err(OVERLOADED);
         }

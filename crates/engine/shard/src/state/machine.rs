@@ -211,8 +211,22 @@ impl StateMachine {
         self.held.is_some()
     }
 
+    /// Whether the next slot cannot be applied even if it is chosen.
+    pub fn is_halted(&self) -> bool {
+        self.is_holding() || self.unreadable
+    }
+
+    pub fn check_invariants(&self) {
+        match &self.held {
+            Some(held) => assert_eq!(held.slot, self.applied.next(), "only the next batch is held"),
+            None => assert_eq!(self.awaited_merge, None, "only a held batch waits for a merge"),
+        }
+        assert!(self.loading.len() <= MAX_LOADS, "{} pages are being loaded", self.loading.len());
+    }
+
     /// Puts back a batch that [`StateMachine::next`] has returned.
     pub fn hold(&mut self, chosen: Chosen) {
+        debug_assert!(self.held.is_none(), "slot {} would displace a held batch", chosen.slot);
         self.held = Some(chosen);
     }
 
