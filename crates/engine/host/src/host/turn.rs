@@ -1,4 +1,7 @@
 //! Ends a turn: steps every replica that has new input, and collects the effects.
+//!
+//! The phases of [`Host::finish_turn`] are ordered by what each needs from those before it. The driver carries out the effects in another
+//! order, which [`Phase`](crate::effect::Phase) gives.
 
 use super::Host;
 use crate::cheers;
@@ -27,20 +30,41 @@ struct FollowUps {
 impl Host {
     /// Steps every replica that has new input. Returns what the driver must do, in order.
     pub fn finish_turn(&mut self, now: Now) -> Vec<Effect> {
+        self.prepare_steps(now);
+        self.step_replicas(now);
+        self.publish_state(now);
+        self.emit_disk_effects(now.mono);
+        self.emit_network_effects(now.mono);
+        self.outbox.take_effects()
+    }
+
+    /// Settles what the steps depend on: the time, the leases, and which replicas take one.
+    fn prepare_steps(&mut self, now: Now) {
         self.clients.begin_turn();
         self.period.begin_turn(now);
+
+        // A machine that was suspended may have outlived its leases, so no step may answer a read under them.
         if self.clock.has_diverged(now) {
             self.leadership.distrust_clock(now.mono);
             self.cluster.compare_clocks();
         }
+        let detector = self.cluster.detector();
+        let is_majority = 2 * detector.reachable().len() >= self.cluster.peers().len();
+        self.clock.follow(now, detector.median_wall(now), detector.reachable_runs(), is_majority);
+
+        // Replicas also need a step for a pre-vote that has waited for their split, and to evict pages.
         for (shard, (sender, number, pre_vote)) in self.membership.take_pre_votes(&self.replicas) {
             self.elector(now.mono).deliver(sender, shard, number, pre_vote);
         }
         self.disk.begin_turn(&mut self.replicas);
+    }
+
+    /// Steps replicas until none has input left. This is the only phase that proposes or applies slots.
+    fn step_replicas(&mut self, now: Now) {
+        // Steps run one at a time, because they share the host's parts. Most applying needs none of those, and can use the workers.
         self.replicas.apply_ahead();
-        let detector = self.cluster.detector();
-        let is_majority = 2 * detector.reachable().len() >= self.cluster.peers().len();
-        self.clock.follow(now, detector.median_wall(now), detector.reachable_runs(), is_majority);
+
+        // Reads that the last turn's budget did not cover go first, or the shards with low ids would starve the others.
         let time = self.log_time(now);
         let mut budget = self.schedule.read_budget();
         for shard in self.schedule.take_over_budget() {
@@ -48,29 +72,50 @@ impl Host {
             self.step(now, time, shard, &mut budget);
         }
         self.step_touched(now, time, &mut budget);
+
+        // Only now is it known whether this turn proposes, and so has frames and a sync that the deferred items can share.
         if self.period.try_early_round(now.mono) {
             self.begin_background_round();
             self.step_touched(now, time, &mut budget);
         }
+    }
+
+    /// Shows the state that the steps have left to clients, to the node's copy of the access list, and to probing peers.
+    fn publish_state(&mut self, now: Now) {
+        // Pushes follow cheers, because they show the cheers, and share the frames of the connections that get an answer.
         self.finish_cheers(now.mono);
         self.push_updates(now);
+
         let directory = self.replicas.get(self.routing.directory_shard()).and_then(|replica| replica.state().game());
         self.access.finish_turn(directory.map(shard::game::Game::access), &mut self.outbox);
         if self.access.poll_deletion() {
             let swept = self.replicas.among(self.leadership.leads()).filter(|(_, replica)| replica.sweeps());
             self.sweeper.request(swept.map(|(shard, _)| shard));
         }
+
+        // Followers bound their staleness by a reply's watermarks, so those must cover every write that the steps have answered.
         self.leadership.answer_probes(now, &mut self.cluster, &self.replicas, &mut self.outbox);
+    }
+
+    /// Closes the turn's one write to the log, and emits all else that must be stored or loaded.
+    fn emit_disk_effects(&mut self, now: Mono) {
         // A part of a snapshot is staged before its shard is left, so that leaving deletes it.
         self.emit_snapshot_effects();
         self.membership.finish_turn(&mut self.disk, &mut self.outbox);
-        self.disk.finish_turn(now.mono, &mut self.replicas, &mut self.outbox);
+
+        // The write is closed after the joins have added their records. It begins in this turn if any effect precedes it, since that effect
+        // might overtake a record. The cluster's effects and the answers follow it, so that they do not cost a sync.
+        self.disk.finish_turn(now, &mut self.replicas, &mut self.outbox);
         self.cluster.set_memory(self.disk.memory().state(self.is_disk_full()));
         self.cluster.finish_turn(&mut self.outbox);
-        self.replication.finish_turn(now.mono, &self.period, &self.replicas, &mut self.outbox);
+    }
+
+    /// Sends the answers, and packs the frames. It comes last, because every other phase may queue a message for a peer.
+    fn emit_network_effects(&mut self, now: Mono) {
+        // A hedge that is due releases a deferred Accept into this turn's frames.
+        self.replication.finish_turn(now, &self.period, &self.replicas, &mut self.outbox);
         self.outbox.emit(Effect::SendAnswers);
         self.emit_frames();
-        self.outbox.take_effects()
     }
 
     fn begin_background_round(&mut self) {
@@ -94,6 +139,7 @@ impl Host {
         }
     }
 
+    /// Steps one replica, takes its output, and shows it to the other parts.
     fn step(&mut self, now: Now, time: Millis, shard: ShardId, budget: &mut usize) {
         self.steps += 1;
         let Self { cluster, leadership, replicas, schedule, disk, cheers, .. } = self;
@@ -110,7 +156,8 @@ impl Host {
             access: Some(self.access.list()),
             estate_rounds: self.estate_interval.map(|interval| EstateRounds { interval, map: self.routing.map() }),
         };
-        let (may_propose, had_budget) = (!disk.writes().is_behind(), *budget > 0);
+        let may_propose = !disk.writes().is_behind();
+        let had_budget = *budget > 0;
 
         if replica.is_handing_over() {
             // The successor may be a spare voter.
@@ -120,17 +167,21 @@ impl Host {
         replica.flush_watermark(&|node| self.outbox.defers(node, shard));
         replica.step(time, may_propose, &context, budget);
         self.clock.observe(now.mono, replica.state().log_time());
+
+        // No message will wake a replica whose work waits for the next turn's budget or for the disk, so the schedule must.
         if replica.is_over_read_budget() {
             schedule.note_over_budget(shard, had_budget);
         }
         if !may_propose && replica.has_queued() {
             schedule.stall(shard);
         }
-        // The replica may be gone by the time that its messages are routed.
-        let (leader, messages) =
-            (replica.leader(), std::iter::from_fn(|| replica.poll_shard_message()).collect::<Vec<_>>());
+
+        // All output is taken before `note_step`, which removes a replica that has left its shard.
+        let leader = replica.leader();
+        let messages: Vec<_> = std::iter::from_fn(|| replica.poll_shard_message()).collect();
         let follow_ups = self.take_replica_effects(now.mono, shard);
         self.note_step(now, shard);
+
         if let Some(from) = follow_ups.snapshot_from.filter(|_| !self.installer.is_installing(now.mono, shard)) {
             self.snapshots.fetch(shard, from);
         }
@@ -172,6 +223,7 @@ impl Host {
         while let Some(effect) = replica.poll_effect() {
             match effect {
                 shard::Effect::Persist { record, token } => {
+                    // No client waits for a vote on a slot that is chosen already, so that vote needs no sync of its own.
                     let is_chosen = matches!(record, Record::Accept { slot, .. } if slot <= replica.paxos().chosen());
                     disk.persist(shard, record, token, !is_chosen);
                 }
@@ -181,6 +233,7 @@ impl Host {
                         && self.replication.try_defer(now, (shard, replica), to, &message);
                     let message = PeerMessage::Paxos { shard, configuration, message };
                     match after {
+                        // The record that the message waits for came earlier in this queue, so the disk has been given it.
                         Some(_) => disk.send_when_durable(to, message),
                         None if is_deferred => outbox.defer(to, message),
                         None => outbox.send(to, message),
@@ -190,13 +243,8 @@ impl Host {
                     if let AnswerBody::Applied { outcome: Outcome::Done { field, .. }, receipt } = &answer.body
                         && sampler.wants_write(now)
                     {
-                        outbox.emit(sampler.sample(
-                            now,
-                            cluster,
-                            (shard, replica),
-                            Sampled::Write(receipt.slot),
-                            field.field,
-                        ));
+                        let write = Sampled::Write(receipt.slot);
+                        outbox.emit(sampler.sample(now, cluster, (shard, replica), write, field.field));
                     }
                     clients.push_answer(conn, answer, until);
                 }
@@ -242,6 +290,9 @@ impl Host {
         self.schedule.note_step(now.mono, (shard, replica), needs_retry, &is_reachable);
         self.replication.note_step(shard, replica.wants_flush(&is_reachable));
         self.disk.note_step(now.mono, shard, replica, self.snapshots.needed(shard));
+
+        // Checking the members and the merges may remove the replica, so both follow every part that would keep state for it. The children
+        // of a split are collected first, because their parent must not leave before they are stored.
         let (membership, mut cx) = self.membership();
         membership.collect_children(shard, &mut cx);
         self.elector(now.mono).check_leader(shard);
