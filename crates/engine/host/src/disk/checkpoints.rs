@@ -3,6 +3,7 @@
 //! Invariants: the truncation point only advances, and a checkpoint is never ahead of the durable log. Otherwise a crash would leave
 //! slots that the replica has applied but cannot send to a lagging peer.
 
+use super::writes::Writes;
 use crate::clock::{Micros, Mono};
 use crate::replicas::Replicas;
 use paxos::{NodeId, Slot};
@@ -158,6 +159,15 @@ impl Checkpoints {
     /// between the checkpoint and the log.
     pub fn truncate_all(&mut self, shard: ShardId) {
         self.truncations.push((shard, Slot(u64::MAX - 1)));
+    }
+
+    /// Checks the state at the end of a turn.
+    pub fn check_invariants(&self, writes: &Writes) {
+        assert!(self.len() <= MAX_IN_FLIGHT, "{} checkpoints are in flight", self.len());
+        assert!(self.ready.is_empty() && self.truncations.is_empty(), "a delta or a truncation was not emitted");
+        for (write, shard, _) in &self.waiting {
+            assert!(writes.ids().contains(write), "{shard}: a delta waits for write {write}, which is not in flight");
+        }
     }
 }
 

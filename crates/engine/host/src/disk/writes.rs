@@ -8,6 +8,7 @@ use crate::outbox::{Outbox, can_wait};
 use paxos::{Message, NodeId, Record, Token};
 use placement::ShardId;
 use std::collections::{BTreeMap, VecDeque};
+use std::ops::Range;
 use wire::peer::PeerMessage;
 
 /// With this many writes in flight the disk is behind, and nothing is proposed until it has caught up.
@@ -153,6 +154,21 @@ impl Writes {
 
     pub fn set_full(&mut self, full: bool) {
         self.full = full;
+    }
+
+    /// The ids of the writes in flight.
+    pub fn ids(&self) -> Range<u64> {
+        self.in_flight.front().map_or(self.next, |oldest| oldest.id)..self.next
+    }
+
+    /// Checks the state that [`Writes::close`] has left at `now`.
+    pub fn check_invariants(&self, now: Mono) {
+        assert_eq!(self.ids().count(), self.len(), "writes finish in the order of their ids");
+        if self.records.is_empty() {
+            assert!(self.tokens.is_empty() && self.held.is_empty(), "something waits for a write without records");
+        } else {
+            assert!(self.deadline.is_some_and(|at| now < at), "records wait until {:?} at {now:?}", self.deadline);
+        }
     }
 }
 

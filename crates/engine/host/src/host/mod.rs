@@ -8,6 +8,7 @@
 //! | `completions` | finished reads and writes of the disk |
 //! | `ticks` | the passing of time |
 //! | `turn` | the end of a turn, which steps the replicas and returns the effects |
+//! | `invariants` | none: it checks every step and every turn |
 //! | `cross_shard` | messages from one shard to another |
 //! | `cheers` | cheers, from clients and from peers |
 //! | `controller` | status polls, and the controller's actions |
@@ -20,6 +21,7 @@ mod cheers;
 mod completions;
 mod controller;
 mod cross_shard;
+mod invariants;
 mod memory;
 mod peers;
 mod requests;

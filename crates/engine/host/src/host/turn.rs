@@ -35,7 +35,12 @@ impl Host {
         self.publish_state(now);
         self.emit_disk_effects(now.mono);
         self.emit_network_effects(now.mono);
-        self.outbox.take_effects()
+
+        let effects = self.outbox.take_effects();
+        if cfg!(debug_assertions) {
+            self.check_turn_invariants(now.mono, &effects);
+        }
+        effects
     }
 
     /// Settles what the steps depend on: the time, the leases, and which replicas take one.
@@ -190,6 +195,10 @@ impl Host {
         }
         for message in messages {
             self.route(now.mono, message);
+        }
+
+        if cfg!(debug_assertions) {
+            self.check_step_invariants(shard);
         }
     }
 

@@ -98,6 +98,10 @@ impl Replicas {
         results
     }
 
+    pub fn has_touched(&self) -> bool {
+        !self.touched.is_empty()
+    }
+
     pub fn take_touched(&mut self) -> BTreeSet<ShardId> {
         std::mem::take(&mut self.touched)
     }

@@ -120,6 +120,10 @@ impl Schedule {
         self.stalled.insert(shard);
     }
 
+    pub fn has_stalled(&self) -> bool {
+        !self.stalled.is_empty()
+    }
+
     /// The disk has caught up: takes the shards that may go on.
     pub fn take_stalled(&mut self) -> BTreeSet<ShardId> {
         std::mem::take(&mut self.stalled)
@@ -158,6 +162,12 @@ impl Schedule {
 
     pub fn next_tick(&self) -> Option<Mono> {
         [self.proofs.next(), self.deadlines.next()].into_iter().flatten().min()
+    }
+
+    /// Whether `shard` waits in one of the queues.
+    pub fn contains(&self, shard: ShardId) -> bool {
+        let queues = [&self.retries.shards, &self.proofs.shards, &self.stalled, &self.over_budget];
+        queues.iter().any(|shards| shards.contains(&shard))
     }
 
     pub fn forget(&mut self, shard: ShardId) {

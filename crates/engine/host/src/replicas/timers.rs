@@ -26,6 +26,7 @@ impl Timers {
         if let Some(at) = at {
             self.due.insert((at, shard));
         }
+        debug_assert_eq!(self.due.len(), self.at.len(), "each deadline is in both indexes");
     }
 
     pub fn next(&self) -> Option<Mono> {
