@@ -157,6 +157,7 @@ impl FileLog {
     ) -> Result<(), LogError> {
         self.make_room(frame::size(bytes), for_compaction)?;
         let (context, offset) = (self.segments.context(), self.end());
+        debug_assert!(offset.is_multiple_of(frame::ALIGN), "recovery would not find a frame at offset {offset}");
         let start = frame::start(&mut self.buffer);
         let entry = fill(&mut self.buffer, self.synced);
         frame::finish(&mut self.buffer, start, false, offset, self.synced, context);
@@ -181,6 +182,7 @@ impl FileLog {
             self.segments.put_back(next);
             return Err(error);
         }
+        debug_assert!(self.buffer.is_empty(), "a segment is sealed and synced before the next is written");
         self.segments.activate(next);
         self.synced = segment::BEGIN;
         Ok(())
@@ -195,6 +197,8 @@ impl FileLog {
     /// Writes the buffer and syncs. A failure poisons the log, unless the disk is merely full: then the buffer stays as
     /// it is, to be written later.
     pub(super) fn flush(&mut self) -> Result<(), LogError> {
+        debug_assert!(self.poisoned.is_none(), "a sync after a failed one could vouch for bytes that were dropped");
+
         // Only whole pages are written: to write a part of a page that is not cached, the kernel would first have to
         // read the page.
         let len = self.buffer.len();
@@ -288,6 +292,8 @@ impl Log for FileLog {
             return Ok(());
         }
         self.flush()?;
+
+        // Filling a segment with zeros is slow, so the next one is prepared long before an append needs it.
         if self.end() >= self.segments.active().capacity as usize / 2 {
             self.segments.prepare_next();
         }
