@@ -43,18 +43,14 @@ impl Replica {
             return;
         }
         let ballot = self.highest.next_in(self.configuration.number, self.me);
-        if !self.votes() {
-            // A replica that does not vote asks all the same: the leader then introduces itself, and if this replica's
-            // configuration is history, a voter tells it so.
-            for voter in self.voters() {
-                self.send(voter, Message::PreVote { ballot });
-            }
-            return;
+        if self.votes() {
+            let yes = BTreeSet::from([self.me]);
+            self.role = Role::PreVoting(PreVote { ballot, yes, declined: false, repeated: 0 });
         }
-        self.role = Role::PreVoting(PreVote { ballot, yes: BTreeSet::from([self.me]), declined: false, repeated: 0 });
-        for peer in self.voters() {
-            self.send(peer, Message::PreVote { ballot });
-        }
+
+        // A replica that does not vote asks all the same: the leader then introduces itself, and if this replica's
+        // configuration is history, a voter tells it so.
+        self.send_to_voters(&Message::PreVote { ballot }, &|_| true);
         self.count_pre_vote(liveness);
         self.check_invariants();
     }
@@ -111,8 +107,7 @@ impl Replica {
         }
         let leader = self.leader().filter(|leader| leader.node != from && liveness.healthy(leader.node, self.quorum()));
         let leader = leader.or_else(|| (!self.may_leave(from, liveness)).then_some(self.promised));
-        let promised = self.promised;
-        self.send(from, Message::PreVoted { ballot, promised, leader });
+        self.send(from, Message::PreVoted { ballot, promised: self.promised, leader });
         if leader.is_some_and(|leader| leader.node == self.me) {
             // The asker does not know this leader: perhaps it has just started, and an idle leader would never send it a message.
             self.send_watermark(from);
@@ -182,12 +177,7 @@ impl Replica {
             Role::PreVoting(pre_vote) => {
                 pre_vote.repeated += 1;
                 let ballot = pre_vote.ballot;
-                for peer in peers {
-                    if alive(peer) {
-                        self.send(peer, Message::PreVote { ballot });
-                    }
-                }
-                return;
+                return self.send_to_voters(&Message::PreVote { ballot }, alive);
             }
             Role::Candidate(candidacy) => {
                 let missing = peers.into_iter().filter(|peer| !candidacy.promises.contains_key(peer));
@@ -195,9 +185,8 @@ impl Replica {
             }
             Role::Follower | Role::Leader(_) => return,
         };
-        let chosen = self.chosen;
         for peer in missing.into_iter().filter(|&peer| alive(peer)) {
-            self.send_after(peer, Message::Prepare { ballot, chosen, released });
+            self.send_after(peer, Message::Prepare { ballot, chosen: self.chosen, released });
         }
     }
 
@@ -229,9 +218,8 @@ impl Replica {
         let durable_at = self.persist(Record::Promise { ballot });
         self.following = None;
         self.role = Role::Candidate(Candidacy { ballot, released, durable_at, promises: BTreeMap::new() });
-        let chosen = self.chosen;
         for peer in self.voters() {
-            self.send_after(peer, Message::Prepare { ballot, chosen, released });
+            self.send_after(peer, Message::Prepare { ballot, chosen: self.chosen, released });
         }
     }
 
@@ -249,8 +237,7 @@ impl Replica {
         if let Some((&node, promise)) = furthest
             && promise.chosen > self.chosen
         {
-            let target = promise.chosen;
-            return self.fetch(node, target);
+            return self.fetch(node, promise.chosen);
         }
         self.begin_leading(candidacy.ballot, self.open_slots(candidacy));
     }

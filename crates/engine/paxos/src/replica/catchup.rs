@@ -127,8 +127,7 @@ impl Replica {
     }
 
     fn ask(&mut self, node: NodeId) {
-        let after = self.chosen;
-        self.send(node, Message::Fetch { after });
+        self.send(node, Message::Fetch { after: self.chosen });
     }
 
     /// Whether this replica no longer takes part, or not yet, and must ask for what follows.
@@ -143,8 +142,7 @@ impl Replica {
         }
         let chosen = self.chosen;
         if after.next() < self.first {
-            let first = self.first;
-            return self.send(from, Message::Trimmed { first });
+            return self.send(from, Message::Trimmed { first: self.first });
         }
         if let Some(values) = self.tail.run(after.next(), chosen, LEARN_BYTES) {
             self.send(from, Message::Learn { at: after.next(), values, chosen });
@@ -159,8 +157,7 @@ impl Replica {
         let known = usize::try_from(through.0.saturating_sub(after.0)).unwrap_or(usize::MAX);
         let values: Vec<Value> = values.into_iter().take(known).collect();
         if !values.is_empty() {
-            let chosen = self.chosen;
-            self.send(to, Message::Learn { at: after.next(), values, chosen });
+            self.send(to, Message::Learn { at: after.next(), values, chosen: self.chosen });
         }
     }
 
@@ -232,8 +229,7 @@ impl Replica {
 
     pub(super) fn hear_of(&mut self, from: NodeId, number: u64) {
         self.highest_configuration = self.highest_configuration.max(number);
-        let target = self.chosen.next();
-        self.fall_behind(from, target);
+        self.fall_behind(from, self.chosen.next());
     }
 
     /// Handles the answer that `from`, in the configuration of this number, gives to a message from an earlier

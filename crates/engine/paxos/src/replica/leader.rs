@@ -279,10 +279,7 @@ impl Replica {
     /// Asks the living voters to confirm the latest round of reads, unless a quorum has done so.
     fn send_confirms(&mut self, alive: &dyn Fn(NodeId) -> bool) {
         let Some(leadership) = self.leadership().filter(|it| it.reads.confirmed < it.reads.sent) else { return };
-        let confirm = Message::Confirm { ballot: leadership.ballot, round: leadership.reads.sent };
-        for peer in self.voters().into_iter().filter(|&peer| alive(peer)) {
-            self.send(peer, confirm.clone());
-        }
+        self.send_to_voters(&Message::Confirm { ballot: leadership.ballot, round: leadership.reads.sent }, alive);
     }
 
     /// Phase 2 at the leader: notes how far `from` has voted, and counts the votes.
@@ -401,11 +398,8 @@ impl Replica {
         let (ballot, start, last) = (leadership.ballot, leadership.start, leadership.last());
         let at = through.max(self.chosen).next();
         let (chosen, kept) = (self.chosen, self.kept);
-        let message = match self.tail.run(at, last, RESEND_BYTES) {
-            Some(values) => Message::Accept { ballot, start, at, values: values.into(), chosen, kept },
-            None => Message::Watermark { ballot, start, chosen, kept },
-        };
-        self.send(to, message);
+        let Some(values) = self.tail.run(at, last, RESEND_BYTES) else { return self.send_watermark(to) };
+        self.send(to, Message::Accept { ballot, start, at, values: values.into(), chosen, kept });
     }
 
     /// Forgets what `node` had acknowledged as current, because it has restarted.
@@ -419,10 +413,8 @@ impl Replica {
 
     /// Tells one voter who leads.
     pub(super) fn send_watermark(&mut self, to: NodeId) {
-        let (chosen, kept) = (self.chosen, self.kept);
-        if let Role::Leader(leadership) = &self.role {
-            let (ballot, start) = (leadership.ballot, leadership.start);
-            self.send(to, Message::Watermark { ballot, start, chosen, kept });
+        if let Some(&Leadership { ballot, start, .. }) = self.leadership() {
+            self.send(to, Message::Watermark { ballot, start, chosen: self.chosen, kept: self.kept });
         }
     }
 

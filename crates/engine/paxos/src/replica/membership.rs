@@ -120,8 +120,7 @@ impl Replica {
             // Messages about chosen values, which are the same in every configuration.
             Message::Fetch { .. } | Message::Learn { .. } | Message::Ahead { .. } | Message::Trimmed { .. } => true,
             _ if configuration < self.configuration.number => {
-                let chosen = self.chosen;
-                self.send(from, Message::Ahead { chosen });
+                self.send(from, Message::Ahead { chosen: self.chosen });
                 false
             }
             _ if configuration > self.configuration.number => {

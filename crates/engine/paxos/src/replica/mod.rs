@@ -436,6 +436,12 @@ impl Replica {
         self.effects.push_back(Effect::Send { to, configuration, message, after: None });
     }
 
+    fn send_to_voters(&mut self, message: &Message, alive: &dyn Fn(NodeId) -> bool) {
+        for voter in self.voters().into_iter().filter(|&voter| alive(voter)) {
+            self.send(voter, message.clone());
+        }
+    }
+
     /// Sends `message` once everything appended so far is durable.
     fn send_after(&mut self, to: NodeId, message: Message) {
         let after = (self.appended > self.durable).then_some(self.appended);
