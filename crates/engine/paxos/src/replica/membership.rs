@@ -75,17 +75,17 @@ impl Replica {
     /// Notes that a snapshot of everything up to `slot`, from the node `from`, is in place and durable. `configuration`
     /// governs the slots behind it, and was made by the change at `since`. What this log holds up to `slot` no longer
     /// counts. A leader that was elected while the snapshot was on its way stops leading: other voters have chosen what
-    /// it counts as open, perhaps under a later ballot.
+    /// it counts as open, perhaps under a later ballot, and its own proposals up to `slot` will never be delivered.
     pub fn install(&mut self, from: NodeId, slot: Slot, configuration: Configuration, since: Slot) {
         if slot <= self.delivered {
             return;
         }
         self.delivered = slot;
-        if slot <= self.chosen {
-            return self.check_invariants();
-        }
         if self.is_leader() {
             self.step_down();
+        }
+        if slot <= self.chosen {
+            return self.check_invariants();
         }
         self.tail.truncate_through(slot);
         self.chosen = slot;

@@ -9,7 +9,7 @@ use crate::log::proposals::MAX_QUEUED;
 use crate::log::{Batch, Item};
 use crate::refusals::OVERLOADED;
 use crate::state::machine::MAX_LOADS;
-use crate::state::{ChildShard, FrozenShard, Restored};
+use crate::state::{ChildShard, FrozenShard, Restored, State};
 use crate::tests::{
     ALL, ME, N2, Pair, SEED, Solo, ack, answers, claimable, envelope, named, no_healthy_leader, origin, register,
 };
@@ -621,4 +621,16 @@ fn large_items_without_documents_end_a_batch_early() {
     }
     solo.run();
     assert!(solo.chosen().0 - before.0 >= 16, "4.7 MB in one slot exceed the smallest segment of the log");
+}
+
+#[test]
+fn leader_whose_snapshot_covers_its_own_batch_refuses_the_waiting_client() {
+    let mut solo = Solo::leading();
+    assert!(solo.replica.begin_install());
+    solo.command(named("sid"), Command::Register);
+    assert_eq!(solo.answers(), [], "the batch is chosen, and waits to be applied");
+
+    solo.replica.install(NodeId(2), Restored { slot: solo.chosen(), state: State::default() });
+    solo.run();
+    assert_eq!(solo.answers(), [(1, &AnswerBody::Refused(Refusal::Deposed))]);
 }
