@@ -3,7 +3,7 @@
 use crate::{ACCESS_BUCKET, AccessChange, Action, KeyedCommand, Link, Note};
 use primitives::Permission;
 use world::channel::Post;
-use world::{Change, ChunkId, FeatureLevel, PlayerName, PlayerPage, Target};
+use world::{Acorns, Change, ChunkId, FeatureLevel, PlayerName, PlayerPage, Target};
 
 /// What the cluster must know of an action besides its effect.
 #[derive(Clone, Copy, Debug)]
@@ -18,7 +18,7 @@ pub struct Declaration<'a> {
     pub senders: Senders,
     /// What the journal does with it.
     pub audit: Audit<'a>,
-    /// The part of it whose size its sender chooses.
+    /// Its amount, text or values.
     pub payload: Payload<'a>,
 }
 
@@ -50,11 +50,12 @@ pub enum Audit<'a> {
     Keyed(&'a str),
 }
 
-/// The part of an action that has limits.
+/// The part of an action that has limits. Its checks, its size and what the journal keeps of it follow from the variant.
 #[derive(Clone, Copy, Debug)]
 #[expect(missing_docs, reason = "each variant has the type of its name")]
 pub enum Payload<'a> {
     Empty,
+    Acorns(Acorns),
     Note(&'a Note),
     Link(&'a Link),
     Change(&'a Change),
@@ -66,7 +67,7 @@ impl Action {
     pub fn declaration(&self) -> Declaration<'_> {
         use Audit::{Keyed, Logged, Skipped};
         use Payload::Empty;
-        use PlayerPage::{Activity, Channels, Documents};
+        use PlayerPage::{Activity, All, Documents};
         use Senders::{Cleanup, Delegates, Gateways, Operators, Owner, Services};
 
         // The first two columns: the player concerned, and the target.
@@ -83,7 +84,8 @@ impl Action {
                     KeyedCommand::Take(field, _) => ((None, Target::Chunk(field.chunk())), 3, Permission::Take),
                     KeyedCommand::Spoil(field, _) => ((None, Target::Chunk(field.chunk())), 3, Permission::Spoil),
                 };
-                (place, since, Services(permission), Keyed(command.verb()), Empty)
+                let payload = command.wallet().map_or(Empty, |(_, acorns)| Payload::Acorns(acorns));
+                (place, since, Services(permission), Keyed(command.verb()), payload)
             }
             Self::Access(change) => {
                 let (player, since, senders, audit) = change.columns();
@@ -103,7 +105,7 @@ impl Action {
                 (bucket(Some(binding.player), id.bucket()), 3, Gateways, Skipped, Empty)
             }
             Self::Rebind(id, binding, _) => (bucket(Some(binding.player), id.bucket()), 4, Gateways, Skipped, Empty),
-            Self::Close(player) => (home(player, &[Activity, Documents, Channels]), 3, Cleanup, Skipped, Empty),
+            Self::Close(player) => (home(player, &[All]), 3, Cleanup, Skipped, Empty),
             Self::Release(player, chunk) => (land(player, chunk), 3, Cleanup, Skipped, Empty),
             Self::Lapse(player, chunk) => (land(player, chunk), 3, Operators, Skipped, Empty),
             Self::WithdrawPrices(player, chunk) => (land(player, chunk), 5, Gateways, Skipped, Empty),
@@ -181,7 +183,7 @@ impl Payload<'_> {
         match self {
             Self::Change(change) => change.bytes(),
             Self::Post(post) => post.value.bytes(),
-            Self::Empty | Self::Note(_) | Self::Link(_) => 0,
+            Self::Empty | Self::Acorns(_) | Self::Note(_) | Self::Link(_) => 0,
         }
     }
 }

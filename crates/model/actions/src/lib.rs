@@ -271,14 +271,14 @@ impl Action {
 
     /// The acorns that the action grants or charges, each amount with the permission that it takes.
     pub fn amounts(&self) -> Vec<(Permission, Acorns)> {
-        let amounts = match self {
-            Self::Keyed(command) => self.permission().zip(command.wallet().map(|(_, it)| it)).into_iter().collect(),
+        let amounts = match self.declaration().payload {
+            Payload::Acorns(acorns) => self.permission().map(|permission| (permission, acorns)).into_iter().collect(),
             // A payment is a charge of one player, and a grant to another.
-            Self::Change(_, change) => vec![
+            Payload::Change(change) => vec![
                 (Permission::Charge, change.charge.plus(change.payment())),
                 (Permission::Grant, change.grant.plus(change.payment())),
             ],
-            _ => Vec::new(),
+            Payload::Empty | Payload::Note(_) | Payload::Link(_) | Payload::Post(_) => Vec::new(),
         };
         amounts.into_iter().filter(|(_, acorns)| *acorns > Acorns::ZERO).collect()
     }
@@ -302,11 +302,15 @@ impl Action {
     #[doc(hidden)]
     #[must_use]
     pub fn journalled(&self) -> Self {
-        match *self {
-            Self::Access(AccessChange::RevokeExpiring { token, .. }) => Self::Access(AccessChange::RevokeToken(token)),
-            Self::Change(player, ref change) => Self::Change(player, Box::new(change.digested())),
-            Self::Post(ref post) => Self::Post(Box::new(post.digested())),
-            _ => self.clone(),
+        if let Self::Access(AccessChange::RevokeExpiring { token, .. }) = *self {
+            return Self::Access(AccessChange::RevokeToken(token));
+        }
+        // The journal outlives a deletion, so it keeps no player's values.
+        let Declaration { player, payload, .. } = self.declaration();
+        match payload {
+            Payload::Change(change) => Self::Change(player, Box::new(change.digested())),
+            Payload::Post(post) => Self::Post(Box::new(post.digested())),
+            Payload::Empty | Payload::Acorns(_) | Payload::Note(_) | Payload::Link(_) => self.clone(),
         }
     }
 
@@ -365,7 +369,7 @@ impl ActionRequest {
             }
             Payload::Change(change) => change.check().err().map(|invalid| invalid.to_string()),
             Payload::Post(post) => post.defect(),
-            Payload::Empty | Payload::Note(_) | Payload::Link(_) => None,
+            Payload::Empty | Payload::Acorns(_) | Payload::Note(_) | Payload::Link(_) => None,
         }
     }
 
@@ -379,15 +383,13 @@ impl ActionRequest {
         }
         fits("reason", &self.reason, MAX_REASON)?;
         fits("actor's name", &self.actor.name, MAX_LABEL)?;
-        if let Action::Keyed(command) = self.action
-            && let Some((_, acorns)) = command.wallet().filter(|(_, it)| *it == Acorns::ZERO || *it > MAX_AMOUNT)
-        {
-            return Err(InvalidAction::Amount(acorns));
-        }
         match self.action.declaration().payload {
+            Payload::Acorns(acorns) if acorns == Acorns::ZERO || acorns > MAX_AMOUNT => {
+                Err(InvalidAction::Amount(acorns))
+            }
             Payload::Note(note) => fits("verb", &note.verb, MAX_LABEL).and(fits("note", &note.detail, MAX_REASON)),
             Payload::Link(link) => fits("provider's name", &link.provider, MAX_LABEL),
-            Payload::Empty | Payload::Change(_) | Payload::Post(_) => Ok(()),
+            Payload::Empty | Payload::Acorns(_) | Payload::Change(_) | Payload::Post(_) => Ok(()),
         }
     }
 }

@@ -31,10 +31,7 @@ mod totals;
 pub use formats::{IntentFormat, PageFormats, PhaseFormat};
 pub use land::actions::ActionEffects;
 pub use land::audit::{ChunkAudit, audit};
-pub use land::borrows::{
-    AccountsMut, AccountsRef, ActivitiesMut, ActivitiesRef, BindingsMut, BindingsRef, ChannelsMut, ChannelsRef,
-    DocumentsMut, DocumentsRef, EstatesMut, EstatesRef, FieldsMut, FieldsRef, JournalMut, JournalRef,
-};
+pub use land::borrows::*;
 pub use land::cache::Readiness;
 pub use land::lifecycle::{SKIPPED_VERSIONS, exported_members};
 pub use land::notices::{Notices, Touched};

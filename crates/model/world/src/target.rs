@@ -28,8 +28,8 @@ pub enum PlayerPage {
     Activity,
     /// The player's documents.
     Documents,
-    /// All channels on the player.
-    Channels,
+    /// Every row that has the player as its key, and all channels on the player. A deletion needs these.
+    All,
 }
 
 impl<'a> Target<'a> {

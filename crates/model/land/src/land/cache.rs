@@ -119,7 +119,9 @@ impl Land {
                     match page {
                         PlayerPage::Activity => pages.push(LazyPage::Activity(player)),
                         PlayerPage::Documents => pages.push(LazyPage::Documents(player)),
-                        PlayerPage::Channels => pages.extend(channels_on(player, logic).map(lines)),
+                        PlayerPage::All => {
+                            pages.extend(Parts::rows_of(player).chain(channels_on(player, logic).map(lines)));
+                        }
                     }
                 }
                 pages

@@ -12,14 +12,14 @@ pub const SKIPPED_VERSIONS: u32 = 1_000_000;
 /// The declaration of one part.
 pub(super) struct Lifecycle {
     pub deletion: Deletion,
-    /// The members of a player's export that show the part. A test compares them with the export's JSON.
+    /// The members of a player's export that show the part; the client's `service/export.rs` fills them. A test compares them with the export's JSON.
     pub export: &'static [&'static str],
     pub restore: Restore,
 }
 
 /// What becomes of a deleted player's data in a part.
 pub(super) enum Deletion {
-    /// [`Action::Close`](actions::Action::Close) calls this, and so does each of its retries. That action must declare the pages.
+    /// [`Action::Close`](actions::Action::Close) calls this, and so does each of its retries. The rows whose key is `(player)` are in memory.
     Erase(fn(&mut Land, PlayerName)),
     /// Like [`Deletion::Erase`], once the player has no errand or trade under way.
     EraseWhenIdle(fn(&mut Land, PlayerName)),

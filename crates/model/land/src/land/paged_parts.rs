@@ -20,6 +20,9 @@ macro_rules! paged_parts {
         paged_parts!(@tables $name $($($field: $type => $variant($($key),+),)?)+);
     };
 
+    (@row_of $value:ident, $variant:ident(player)) => { Some(LazyPage::$variant($value)) };
+    (@row_of $value:ident, $variant:ident $other_key:tt) => { None };
+
     (@key $key:ident) => { $key };
     (@key $($key:ident),+) => { ($($key),+) };
 
@@ -56,6 +59,11 @@ macro_rules! paged_parts {
 
             fn loaded_rows(&self) -> usize {
                 0 $(+ self.$field.rows().loaded())+
+            }
+
+            /// The player's row in each table whose key is `(player)`.
+            fn rows_of(player: world::PlayerName) -> impl Iterator<Item = LazyPage> {
+                [$(paged_parts!(@row_of player, $variant($($key),+))),+].into_iter().flatten()
             }
 
             /// The row with this key, if a paged table has such keys.
