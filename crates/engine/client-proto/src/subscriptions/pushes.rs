@@ -141,6 +141,6 @@ fn notice_of(
             let RecordReply::Channel(state) = *record else { return None };
             Some(Notice::Channel(id, state, receipt))
         }
-        _ => None,
+        (Topic::Chunk(_) | Topic::Tiles(_) | Topic::Player(_) | Topic::Shared(_) | Topic::Channel(_), _) => None,
     }
 }

@@ -3,6 +3,17 @@
 //! A *verb* acts on one field, and needs the right to act as its player. For a verb with a `price`, that much is first escrowed in the
 //! player's wallet. The command line, HTTP, the WebSocket, `OpenAPI` and the TypeScript types also follow from a verb's row. The rules of
 //! the verbs are in `play/verbs.rs`.
+//!
+//! Any other command needs routes of its own, and has these columns:
+//!
+//! | column | meaning |
+//! |---|---|
+//! | `words` | its labels in metrics and guards, by the form of its payload, and whether a world may guard each |
+//! | `start` | the shard that applies it, and every page that it uses there; the use of an evicted page that is not listed panics |
+//! | `since`, `sender` | its feature level; who may send it |
+//! | `change` | the [`Change`] that it carries, whose locks it waits for |
+//! | `bytes` | the size that counts against rate limits and queues; it is no limit itself |
+//! | `defect` | why it must not enter a log. Decoding checks nothing, so this must bound every text and list, and validate JSON |
 
 use super::expansion::commands;
 use super::{Sender, Start};

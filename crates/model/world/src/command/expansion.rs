@@ -6,7 +6,7 @@
 /// member of [`Arguments`](super::Arguments), and `=> LEVEL` follows an optional one that a later feature level has added. The deed has the
 /// name of an [`EventKind`](crate::EventKind).
 ///
-/// Any other row names its payload, and has an expression for each method of [`Command`](super::Command) that depends on it.
+/// Any other row names its payload, and has an expression for each column.
 macro_rules! commands {
     (
         $(

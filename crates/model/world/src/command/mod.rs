@@ -16,17 +16,20 @@ use std::str::FromStr;
 pub enum Sender {
     /// Whoever may act as its player.
     Player,
-    /// Whoever may act as its player, who must have registered.
+    /// Whoever may act as its player. The SDK registers the player first, and the command's rule must reject one who has no wallet.
     RegisteredPlayer,
-    /// Only a gateway, which speaks for the game server. The player must have registered.
+    /// Only a gateway, which speaks for the game server. The player needs a wallet.
     Gateway,
 }
 
 /// A command's [`Target`] without its player, whose name travels beside the command.
 #[derive(Clone, Copy)]
 enum Start<'a> {
+    /// The shard of the player's wallet, with these pages of the player.
     Wallet(&'static [PlayerPage]),
+    /// The shard of a chunk, with that chunk.
     Chunk(ChunkId),
+    /// The shard of a channel, with its pages.
     Channel(&'a ChannelAddress),
 }
 
