@@ -40,6 +40,11 @@ impl Peer {
         self.version.as_ref().map(|version| version.reads).or(self.speaks)
     }
 
+    /// Whether [`Self::reads`] is exact. A program of the first release sends no report.
+    fn is_known(&self) -> bool {
+        self.version.is_some() || self.speaks == Some(FeatureLevel::FIRST)
+    }
+
     fn data(&self) -> FeatureLevel {
         self.version.as_ref().map_or(FeatureLevel::FIRST, |version| version.data)
     }
@@ -128,9 +133,14 @@ impl Upgrade {
         self.wanted.data.max(self.own.data)
     }
 
-    /// Whether the level of any peer's data is known. A program of the first release reports none.
+    /// Whether `node` is known to run a program from before `level`, which may be that of the first release.
+    pub fn predates(&self, node: NodeId, level: FeatureLevel) -> bool {
+        self.peers.get(&node).is_some_and(Peer::is_known) && self.reads(node) < level
+    }
+
+    /// Whether the level of any peer's data is known.
     pub fn knows_a_peer(&self) -> bool {
-        self.peers.values().any(|peer| peer.version.is_some() || peer.speaks == Some(FeatureLevel::FIRST))
+        self.peers.values().any(Peer::is_known)
     }
 
     /// Whether `node` has reported a program that cannot read `level`. Until that report, [`Self::reads`] is only a lower bound.
@@ -278,8 +288,7 @@ impl Upgrade {
         if !silent.is_empty() {
             return Err(format!("{} cannot be reached: every node must report what it can read", silent.join(", ")));
         }
-        let is_unreported = |peer: &Peer| peer.version.is_none() && peer.speaks != Some(FeatureLevel::FIRST);
-        if let Some((node, _)) = self.peers.iter().find(|(_, peer)| is_unreported(peer)) {
+        if let Some((node, _)) = self.peers.iter().find(|(_, peer)| !peer.is_known()) {
             return Err(format!("{node} has not reported yet what it can read: try again in a moment"));
         }
         let others = self.peers.values().filter_map(Peer::reads).min();

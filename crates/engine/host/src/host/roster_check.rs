@@ -70,7 +70,11 @@ impl Host {
     fn precedes_settings(&self, now: Mono) -> bool {
         let upgrade = self.cluster.upgrade();
         let has_met_cluster = self.may_welcome(now) && (self.cluster.peers().is_empty() || upgrade.knows_a_peer());
+        // A node that was downgraded between the two steps of an upgrade may lead the directory's shard. It cannot answer a check, and
+        // neither could it read a log that stores settings.
+        let is_old = |node| self.cluster.is_reachable(now, node) && upgrade.predates(node, FeatureLevel::SIXTH);
         upgrade.wanted_data() < FeatureLevel::SIXTH && (self.cluster.roster().version > 0 || has_met_cluster)
+            || self.controller_node(now).is_some_and(is_old)
     }
 
     /// Whether this node is the controller, and its roster has the directory's settings.

@@ -56,3 +56,10 @@ fn a_node_that_restarts_between_the_two_steps_from_level_1_learns_that_no_settin
     assert!(cluster.run_until(20 * SECOND, knows), "the node admits nobody");
     assert_eq!(log_level(&cluster, ahead[0]), FeatureLevel::FIRST);
 }
+
+#[test]
+fn a_node_learns_that_no_settings_are_stored_while_a_downgraded_node_leads_the_directory() {
+    for seed in [7_302_200, 7_302_688] {
+        assert_eq!(sim::run::run(Plan::of_seed(seed), false).failure, None, "seed {seed}");
+    }
+}
