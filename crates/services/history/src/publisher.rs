@@ -225,8 +225,10 @@ impl<'a> Publisher<'a> {
             gap.as_slice(),
             (lands.iter().copied().flat_map(|land| land.fields().owners()), hidden.collect()),
         )?;
-        (self.follower, self.gap_since) = (Some(follower), None);
-        Ok(())
+        self.gap_since = None;
+
+        // The declared rankings lack the gains of the gap, and readers must not see that until the next round has ended.
+        fill_rankings(self.feed, self.follower.insert(follower).world_mut())
     }
 }
 

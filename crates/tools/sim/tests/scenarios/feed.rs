@@ -204,3 +204,8 @@ fn a_round_asks_each_node_once_however_many_shards_have_changed() {
     await_point(&mut cluster);
     assert_eq!(requests.get(), 2 * 3, "the feed and the archiver ask three nodes");
 }
+
+#[test]
+fn a_declared_ranking_is_exact_as_soon_as_the_base_after_a_gap_is_loaded() {
+    assert_eq!(sim::run::run(Plan::of_seed(7_303_553), false).failure, None);
+}
