@@ -131,7 +131,7 @@ pub fn hello(token: &[u8]) -> Hello {
 
 /// A read request without a session.
 pub fn read_request(id: u64, shard: ShardId, query: Query, level: Level) -> Request {
-    Request { id, body: RequestBody::Read { shard, query, level, after: Slot::ZERO, past: Vec::new() } }
+    Request::new(id, RequestBody::Read { shard, query, level, after: Slot::ZERO, past: Vec::new() })
 }
 
 async fn in_time<T>(what: &str, work: impl Future<Output = T>) -> T {

@@ -33,7 +33,7 @@ fn wire_bytes() -> usize {
             character: CharacterId(0),
         },
     );
-    let request = Request { id: 1 << 20, body: RequestBody::Write { shard: ShardId(64), envelope } };
+    let request = Request::new(1 << 20, RequestBody::Write { shard: ShardId(64), envelope });
     let encoded: Bytes = wire::codec::encode(&request);
     encoded.len()
 }

@@ -46,7 +46,7 @@ fn a_node_without_replicas_reports_the_outage_of_the_nodes_that_have_them() {
 }
 
 #[test]
-fn a_node_logs_a_write_that_times_out_and_its_recovery() {
+fn disk_whose_writes_time_out_is_reported_and_does_not_count_for_a_stop() {
     let mut cluster = Cluster::prepare("stuck-disk", Size { nodes: 3, shards: 1 });
     cluster.found();
     cluster.run_nodes(&THREE);
@@ -57,4 +57,9 @@ fn a_node_logs_a_write_that_times_out_and_its_recovery() {
 
     until_contains("a write to the log has timed out", || cluster.log(N2));
     until_contains("the disk has caught up", || cluster.log(N2));
+
+    cluster.wait_unready(N2, "is stalled");
+    until_contains("the disk of n2 is stalled", || cluster.cli().words("admin status").stdout);
+    let _ = cluster.cli().words("admin ok-to-stop n1").expect(3).mentions(&["n2 has a stalled disk"]);
+    cluster.cli().retry("admin ok-to-stop n2");
 }

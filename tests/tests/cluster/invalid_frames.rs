@@ -146,21 +146,23 @@ fn a_replayed_claim_is_applied_once_and_hears_its_first_answer_again() {
     fixture.operator.run(async {
         let mut raw = fixture.authenticated().await;
         let deadline = Millis(fixture.operator.client().time().0 + 60_000);
-        let claim = |id: u64, number: u64, client: u128, player: &str, at: u32| Request {
-            id,
-            body: RequestBody::Write {
-                shard: shard_of(&fixture.operator, at),
-                envelope: Envelope::Command(
-                    Ticket {
-                        client: ClientId(client),
-                        number: RequestNo(number),
-                        floor: RequestNo(1),
-                        deadline,
-                        player: player.parse().expect("a name"),
-                    },
-                    Command::Claim { field: field(at), character: CharacterId(0) },
-                ),
-            },
+        let claim = |id: u64, number: u64, client: u128, player: &str, at: u32| {
+            Request::new(
+                id,
+                RequestBody::Write {
+                    shard: shard_of(&fixture.operator, at),
+                    envelope: Envelope::Command(
+                        Ticket {
+                            client: ClientId(client),
+                            number: RequestNo(number),
+                            floor: RequestNo(1),
+                            deadline,
+                            player: player.parse().expect("a name"),
+                        },
+                        Command::Claim { field: field(at), character: CharacterId(0) },
+                    ),
+                },
+            )
         };
         let first = outcome(raw.ask(&[claim(1, 1, 99, "sid", 0)]).await);
         assert!(matches!(first, Outcome::Done { .. }), "{first:?}");

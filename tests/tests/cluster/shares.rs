@@ -60,7 +60,7 @@ fn claim_over_quic(cluster: &Cluster, name: &str, x: u32, times: usize) -> Vec<A
             player: must(name.parse()),
         };
         let claim = Command::Claim { field: must(FieldId::new(x, AT.1)), character: CharacterId(0) };
-        Request { id, body: RequestBody::Write { shard: ShardId(1), envelope: Envelope::Command(ticket, claim) } }
+        Request::new(id, RequestBody::Write { shard: ShardId(1), envelope: Envelope::Command(ticket, claim) })
     };
 
     cluster.operator().run(async {

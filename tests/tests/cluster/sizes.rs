@@ -468,7 +468,7 @@ fn an_archiver_of_an_earlier_release_is_told_which_version_to_run() {
 
     let answers = operator.run(async {
         let mut raw = connect(&profile, FeatureLevel::FIFTH).await;
-        answers(&mut raw, &[Request { id: 1, body: RequestBody::Backup(Box::new(BackupAsk::Survey)) }]).await
+        answers(&mut raw, &[Request::new(1, RequestBody::Backup(Box::new(BackupAsk::Survey)))]).await
     });
     let remedy = format!("run version {}", FeatureLevel::NEWEST.first_version());
     assert!(

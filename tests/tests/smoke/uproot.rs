@@ -73,7 +73,7 @@ async fn feed_at_level_3(profile: &Profile) -> EventPage {
         wait_ms: 0,
     });
     let call = HistoryAsk::Call(HistoryCall { query, audience: Audience::Trusted, sync: true });
-    raw.frame(&encode(&vec![Request { id: 1, body: RequestBody::History(Box::new(call)) }])).await;
+    raw.frame(&encode(&vec![Request::new(1, RequestBody::History(Box::new(call)))])).await;
 
     // The node may also send answers that nobody has asked for.
     loop {

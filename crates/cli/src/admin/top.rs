@@ -234,22 +234,8 @@ mod tests {
     use super::*;
 
     fn report(pid: u32, commands: u64, cpu_ms: u64) -> NodeReport {
-        NodeReport {
-            boot: 0,
-            node: NodeId(1),
-            region: "local".into(),
-            zone: String::new(),
-            machine: String::new(),
-            pid,
-            quic: String::new(),
-            http: String::new(),
-            data: String::new(),
-            version: String::new(),
-            leads: 1,
-            replicas: 1,
-            hears: Vec::new(),
-            figures: NodeFigures { commands, cpu_ms, ..NodeFigures::default() },
-        }
+        let figures = NodeFigures { commands, cpu_ms, ..NodeFigures::default() };
+        NodeReport { region: "local".into(), pid, leads: 1, replicas: 1, figures, ..NodeReport::blank(NodeId(1)) }
     }
 
     #[test]

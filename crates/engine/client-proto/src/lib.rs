@@ -26,7 +26,7 @@
 //!
 //! * An attempt is *resolved* by a refusal after which it can never take effect (`NotLeader`, `Moved`, `Overloaded`,
 //!   `NoQuorum`, `NotAllowed`, `Invalid`). An attempt is *open* if it timed out, if it was under way when its
-//!   connection broke, or if its leader was `Deposed`: it may have been applied, or may still be.
+//!   connection broke, or if its leader was `Deposed`, which a relay also says of a leader that it has lost: it may have been applied, or may still be.
 //! * `Applied` holds for the number, whichever attempt it answers. So does `Expired`: log time never runs backwards, so
 //!   an attempt that has not been decided yet will also find that the deadline has passed. As long as the operation has
 //!   time left, it goes on under a new number, with a deadline based on the log's clock, which the refusal contains.
@@ -61,8 +61,10 @@ mod retry_budget;
 mod retry_history;
 mod routes;
 mod scatter_gather;
+mod shard_status;
 mod sla_monitor;
 mod slab;
+mod stop_check;
 mod subscriptions;
 mod timers;
 mod window;
@@ -74,5 +76,7 @@ pub use options::Options;
 pub use packed_fields::PackedFields;
 pub use proto::{ClientProto, ClusterUpdates};
 pub use routes::BrokenMap;
+pub use shard_status::{ShardStatus, Shards};
+pub use stop_check::{StopCheck, impairments};
 pub use subscriptions::{ChunkUpdate, Freshness, Notice, TilesUpdate};
 pub use timers::Now;

@@ -137,6 +137,11 @@ impl Nodes {
         self.known.get(&node).is_some_and(Node::is_responsive)
     }
 
+    /// Whether requests for `leader` should be forwarded: it is silent, or has had time to connect and has not.
+    pub fn is_out_of_reach(&self, now: Now, leader: NodeId) -> bool {
+        !self.is_responsive(leader) && (self.is_connected(leader) || !self.others_may_connect(now))
+    }
+
     /// Any responsive node.
     pub fn any_responsive(&self) -> Option<NodeId> {
         self.known.iter().find(|(_, node)| node.is_responsive()).map(|(id, _)| *id)
@@ -155,10 +160,9 @@ impl Nodes {
         was_silent
     }
 
-    /// Notes that an attempt sent at `sent` timed out. If the node has sent nothing since, it is silent, and avoided
-    /// until it sends something.
-    pub fn timed_out(&mut self, node: NodeId, sent: Now) {
-        if let Some(entry) = self.known.get_mut(&node).filter(|entry| entry.heard <= sent) {
+    /// Notes that an attempt timed out. If the node has sent nothing `since`, it is silent, and avoided until it sends something.
+    pub fn timed_out(&mut self, node: NodeId, since: Now) {
+        if let Some(entry) = self.known.get_mut(&node).filter(|entry| entry.heard <= since) {
             entry.unanswered = MAX_UNANSWERED_PROBES;
         }
     }

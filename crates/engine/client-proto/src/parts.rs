@@ -311,7 +311,8 @@ impl Parts {
             self.hedges.push(when, label, |label| is_in_flight(slab, label));
             return label;
         }
-        let level = if part.is_report() { 1 } else { part.retries.timeouts.min(TIMEOUT_LEVELS - 1) };
+        let is_operators = part.is_report() && !matches!(part.body, Body::Holdings(_));
+        let level = if is_operators { 1 } else { part.retries.timeouts.min(TIMEOUT_LEVELS - 1) };
         self.time_out(label, level, now, options);
         label
     }

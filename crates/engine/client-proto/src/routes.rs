@@ -42,6 +42,8 @@ pub(crate) struct Row {
     pub read: Option<Level>,
     /// The shard's leader, as far as answers have told.
     pub leader: Option<NodeId>,
+    /// The node through which the leader's last answer came, if it was forwarded.
+    pub relay: Option<NodeId>,
     /// By how many milliseconds the shard's log is ahead of the nodes' clocks, as far as refusals have told. (That
     /// happens after a clock was wrong, because log time never goes back.) `None` if it is ahead by an unknown amount.
     pub ahead_ms: Option<i64>,
@@ -110,6 +112,7 @@ impl Routes {
                 configuration,
                 read: info.read,
                 leader,
+                relay: known.and_then(|row| row.relay),
                 ahead_ms: known.map_or(Some(0), |row| row.ahead_ms),
                 shown,
                 from,
@@ -229,6 +232,7 @@ impl Routes {
             configuration: info.configuration,
             read: parent.read,
             leader: None,
+            relay: parent.relay,
             ahead_ms: parent.ahead_ms,
             shown: parent.shown,
             from: Some((parent.shard, parent.shown)),
@@ -288,6 +292,12 @@ impl Routes {
     /// Notes that `node` leads the shard of `bucket`.
     pub fn leads(&mut self, bucket: Bucket, node: NodeId) {
         self.row_mut(bucket).leader = Some(node);
+    }
+
+    /// Notes that `leader` has answered for the shard of `bucket`, on the connection to `node`.
+    pub fn answered(&mut self, bucket: Bucket, leader: NodeId, node: NodeId) {
+        let row = self.row_mut(bucket);
+        (row.leader, row.relay) = (Some(leader), (node != leader).then_some(node));
     }
 
     /// Notes that the land of `shard`, which holds `bucket`, was shown as of `slot`.

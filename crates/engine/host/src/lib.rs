@@ -6,7 +6,8 @@
 //!    [`Effect`]s in order.
 //! 2. Writes become durable in the order of their ids, and the driver reports each with [`Host::handle_written`]. The next turn need not
 //!    wait for that.
-//! 3. Frames may be lost, duplicated, reordered or late. The transport authenticates peers.
+//! 3. Frames may be lost, duplicated, reordered or late, except that a forwarded request arrives at most once, like a client's own. The
+//!    transport authenticates peers.
 //! 4. The driver calls [`Host::handle_tick`] at [`Host::next_tick`] or later.
 //! 5. A failed write ends the node: nothing may be handed in after it.
 //!
@@ -32,7 +33,7 @@
 //! | `installer` | checkpoints that an operator's recovery sends |
 //! | `cluster` | what nodes know of each other: liveness, identity, founding, upgrades and health |
 //! | `leadership` | elections, leases and proofs of freshness |
-//! | `clients` | admission, refusals, answers and the gateway's subscription |
+//! | `clients` | admission, refusals, forwarding, answers and the gateway's subscription |
 //! | `heat` | the busiest shards, chunks, players and keys |
 //! | `access` | the copy of the access list, and its spreading |
 //! | `sweeper` | the pace at which leaders search their shards for lines to erase |

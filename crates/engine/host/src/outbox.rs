@@ -155,7 +155,7 @@ pub(crate) enum Class {
     Liveness,
     /// Needs no disk space.
     ReadOnly,
-    /// May cause a write, and is dropped while the disk is full.
+    /// May cause a write, and is dropped while the disk is full or hung.
     Writing,
 }
 
@@ -173,6 +173,7 @@ impl Class {
             | PeerMessage::Checksums(_)
             | PeerMessage::Health(_)
             | PeerMessage::Cheer(_)
+            | PeerMessage::Forward(_)
             | PeerMessage::LogTime(_)
             | PeerMessage::Services(_)
             | PeerMessage::Expectations(_)
@@ -250,6 +251,7 @@ fn weight(message: &PeerMessage) -> usize {
     BASE + match message {
         PeerMessage::Paxos { message, .. } => paxos_weight(message),
         PeerMessage::Errand { errand, .. } => codec::encoded_len(errand),
+        PeerMessage::Forward(message) => codec::encoded_len(message),
         PeerMessage::Report { report, .. } => codec::encoded_len(report),
         PeerMessage::Access(AccessMessage::Records { records, .. }) => records.len() * ACCESS_RECORD,
         PeerMessage::Estates { reports, .. } | PeerMessage::EstateAcks { reports, .. } => size_of_val(&reports[..]),

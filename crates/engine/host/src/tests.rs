@@ -14,7 +14,7 @@ use shard::{ConnId, Replica};
 pub(crate) use shard::{MS, SECOND};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use wire::peer::Frame;
-use wire::{Answer, AnswerBody, ClientId, Envelope, Level, NodeFigures, NodeReport, Query, Request, Roster, Ticket};
+use wire::{Answer, AnswerBody, ClientId, Envelope, Level, NodeReport, Query, Request, Roster, Ticket};
 use wire::{Hold, RequestBody, RequestNo};
 use world::rules::World;
 use world::{CharacterId, Command, FeatureLevel, FieldId, Millis, PlayerName, TerrainMap, WorldSeed};
@@ -68,22 +68,7 @@ fn config(me: NodeId, nodes: u32, map: &ShardMap) -> HostConfig {
         turn_fields: 65_536,
         workers: None,
         random_seed: 5 + u64::from(me.0),
-        report: NodeReport {
-            node: me,
-            region: String::new(),
-            zone: String::new(),
-            machine: String::new(),
-            boot: 0,
-            pid: me.0,
-            quic: String::new(),
-            http: String::new(),
-            data: String::new(),
-            version: String::new(),
-            leads: 0,
-            replicas: 0,
-            hears: Vec::new(),
-            figures: NodeFigures::default(),
-        },
+        report: NodeReport { pid: me.0, ..NodeReport::blank(me) },
         upgrade: UpgradeConfig {
             program: "2.0".into(),
             reads: FeatureLevel::NEWEST,
@@ -333,7 +318,7 @@ impl Nodes {
     pub fn ask(&mut self, node: NodeId, body: RequestBody) -> u64 {
         self.requests += 1;
         let (now, id) = (self.now(), self.requests);
-        self.host(node).handle_request(now, CONN, Request { id, body });
+        self.host(node).handle_request(now, CONN, Request::new(id, body));
         id
     }
 

@@ -9,6 +9,7 @@
 //! | [`founding`] | a cluster's bootstrap parameters |
 //! | [`homes`] | leader placement by latency |
 //! | [`home_map`] | lasting homes, assigned by shares |
+//! | `impairments` | cut links and void votes, and whether a quorum is left despite them |
 //! | [`topology`] | the regions, zones and machines of a set of nodes |
 //! | [`labels`] | names of regions and zones that are probably typing errors |
 //! | [`layout`] | a compact form of the shard map |
@@ -34,6 +35,7 @@ pub mod directory;
 pub mod founding;
 pub mod home_map;
 pub mod homes;
+mod impairments;
 pub mod keyring;
 pub mod labels;
 pub mod layout;
@@ -59,6 +61,7 @@ pub use directory::{Directory, JobId, Location, Order, OrderError, Roster};
 pub use founding::{Founding, FoundingMismatch};
 pub use home_map::HomeMap;
 pub use homes::Homes;
+pub use impairments::Impairments;
 pub use keyring::{KeyKind, Keyring, Rotation, RotationStep};
 pub use layout::Layout;
 pub use map::{RECOVERY_CONFIGURATION_STEP, SKIPPED_SLOTS, ShardId, ShardInfo, ShardMap};

@@ -11,7 +11,7 @@
 //! | `clock`, `context` | monotonic time; what the host knows when it steps a replica |
 //! | `effect`, `refusals` | what a replica asks of its host; common refusals |
 //! | `log` | batches, and the leader's proposals |
-//! | `exactly_once`, `untrusted_source` | the table of answered requests |
+//! | `exactly_once` | the table of answered requests |
 //! | [`checkpoint`] | the format of checkpoints |
 //! | [`state`] | the replicated state and `apply`, split and merge, checksums |
 //! | `reads` | consistency levels and watches |
@@ -40,7 +40,6 @@ mod replica;
 pub mod state;
 #[cfg(test)]
 mod tests;
-mod untrusted_source;
 
 pub use checkpoint::{CheckpointDelta, ChildCheckpoint, RangeChange, RestoreError, StoredCheckpoint, stored_genesis};
 pub use clock::{MS, Micros, Mono, SECOND};
@@ -52,4 +51,3 @@ pub use log::log_clock::LogClock;
 pub use log::{Batch, Genesis, Item};
 pub use replica::Replica;
 pub use state::{ChildShard, FrozenShard, Restored};
-pub use untrusted_source::UntrustedSource;

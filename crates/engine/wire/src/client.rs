@@ -14,7 +14,7 @@ pub use envelope::{ActionCall, ClientId, Envelope, RequestNo, Ticket};
 pub use handshake::{Greeting, Hello, Welcome};
 pub(crate) use query::weight_of;
 pub use query::{MAX_FIELDS, Query, Reply, Scope};
-pub use report::{NodeFigures, NodeReport, ReplicaReport};
+pub use report::{DiskState, NodeFigures, NodeReport, ReplicaReport};
 
 use crate::HomesReport;
 use crate::accounts::{KeyReport, TokenAnswer, TokenAsk};
@@ -51,9 +51,17 @@ pub struct Request {
     pub id: u64,
     /// The request itself.
     pub body: RequestBody,
+    /// Asks a node that does not lead the shard to [forward](crate::forwarding) the request. From feature level 7 on.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub may_forward: bool,
 }
 
 impl Request {
+    /// A request that only its receiver may serve.
+    pub fn new(id: u64, body: RequestBody) -> Self {
+        Self { id, body, may_forward: false }
+    }
+
     /// Decodes a frame from a client.
     pub fn decode_list(bytes: &[u8]) -> Result<Vec<Self>, CodecError> {
         const WHAT: &str = "list of requests";

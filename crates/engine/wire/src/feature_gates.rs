@@ -5,9 +5,10 @@
 
 use crate::accounts::{FirstLogin, TokenAsk};
 use crate::backup::{BackupAnswer, BackupAsk};
-use crate::client::{AnswerBody, Change, Refusal, Reply, RequestBody};
+use crate::client::{AnswerBody, Change, DiskState, Refusal, Reply, RequestBody};
 use crate::controls::ControlAsk;
 use crate::directory::{DirectoryAnswer, DirectoryAsk, PlacementReport};
+use crate::forwarding::ForwardMessage;
 use crate::gateways::GatewaysAnswer;
 use crate::history::{HistoryAnswer, HistoryAsk, HistoryCall, HistoryFailure, HistoryQuery, HistoryReply, Period};
 use crate::peer::{PeerMessage, Probe, ProbeReply, ShardChange};
@@ -31,6 +32,8 @@ impl PeerMessage {
             {
                 FeatureLevel::THIRD
             }
+            Self::Forward(message) => message.since(),
+            Self::Health(report) if !report.relayed.is_empty() => FeatureLevel::SEVENTH,
             Self::Pull { offset: Some(_), .. } | Self::Fragment(_) | Self::RosterCheck(_) => FeatureLevel::SIXTH,
             Self::StatusReport(report) if report.balancing.is_some() => FeatureLevel::SIXTH,
             Self::Errand { errand, .. } => errand.since(),
@@ -73,6 +76,16 @@ impl PeerMessage {
                 FeatureLevel::FOURTH
             }
         }
+    }
+}
+
+impl ForwardMessage {
+    fn since(&self) -> FeatureLevel {
+        let content = match self {
+            Self::Request { body, .. } => body.since(),
+            Self::Answer(answer) => answer.body.since(),
+        };
+        content.max(FeatureLevel::SEVENTH)
     }
 }
 
@@ -185,6 +198,7 @@ impl AnswerBody {
             Self::Vitals(vitals) => vitals.since(),
             Self::Gateways(answer) => answer.since(),
             Self::Heat(_) => FeatureLevel::SIXTH,
+            Self::Node(report) if report.disk != DiskState::Sound => FeatureLevel::SEVENTH,
             Self::Node(report) if report.boot > 0 => FeatureLevel::SIXTH,
             Self::Time(_) | Self::Push(_) | Self::Homes(_) => FeatureLevel::FOURTH,
             Self::Upgrade(report) if !report.processes.is_empty() => FeatureLevel::SIXTH,
@@ -272,6 +286,7 @@ impl VitalsAsk {
     pub fn since(&self) -> FeatureLevel {
         match self {
             Self::Read | Self::Heartbeat(..) | Self::Retire(_) => FeatureLevel::FOURTH,
+            Self::Process(report) if !report.unreached.is_empty() => FeatureLevel::SEVENTH,
             Self::Process(report) => report.state.since(),
             Self::RetireGateways => FeatureLevel::FIFTH,
             Self::Heat(_) => FeatureLevel::SIXTH,
@@ -290,6 +305,7 @@ impl GatewaysAnswer {
     /// An older gateway gets no update once settings are stored, and so never becomes ready. It would ignore them.
     fn since(&self) -> FeatureLevel {
         match self {
+            Self::Update(update) if update.is_outage => FeatureLevel::SEVENTH,
             Self::Update(update) if update.roster.as_ref().is_some_and(|roster| !roster.settings.is_empty()) => {
                 FeatureLevel::SIXTH
             }

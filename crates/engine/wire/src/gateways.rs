@@ -120,7 +120,7 @@ pub struct RosterExcerpt {
 }
 
 /// What a node knows beyond the versions in a heartbeat.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 pub struct GatewayUpdate {
     /// The next records of the access list.
     pub records: Vec<AccessRecord>,
@@ -131,9 +131,14 @@ pub struct GatewayUpdate {
     /// The cluster's feature level.
     pub level: FeatureLevel,
     /// Whether the node is saturated. Only a gateway of feature level 5 is told.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default)]
     pub is_saturated: bool,
+    /// Whether no command would succeed through the node. Only a gateway of feature level 7 is told.
+    #[serde(default)]
+    pub is_outage: bool,
 }
+
+primitives::serialize_trailing!(GatewayUpdate as "GatewayUpdate" { records, access, roster, level; is_saturated, is_outage });
 
 /// A request about standalone gateways.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

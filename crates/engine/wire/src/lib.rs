@@ -3,6 +3,7 @@
 //! | module | content |
 //! |---|---|
 //! | [`client`] | the client protocol |
+//! | [`forwarding`], `untrusted_source` | requests on their way through another node; client ids that players choose |
 //! | [`homes`] | the lasting homes, for clients |
 //! | [`directory`], [`policy`], [`upgrade`], [`checksums`], [`vitals`], [`processes`] | operators' requests and reports |
 //! | [`memory`] | a process's reports on its memory |
@@ -39,6 +40,7 @@ pub mod controls;
 pub mod directory;
 mod feature_gates;
 mod field_rows;
+pub mod forwarding;
 pub mod fragments;
 pub mod gateways;
 pub mod heat;
@@ -59,6 +61,7 @@ pub mod session;
 pub mod shard_location;
 pub mod splits;
 pub mod stream;
+mod untrusted_source;
 pub mod upgrade;
 pub mod vitals;
 
@@ -67,8 +70,8 @@ pub use causes::Causes;
 pub use checksums::{Checksum, ReplicaChecksums};
 pub use cheers::{CheerCounts, Cheered, Durability};
 pub use client::{
-    Answer, AnswerBody, Change, ClientId, Envelope, Greeting, Hello, NodeFigures, NodeReport, Query, Refusal,
-    ReplicaReport, Reply, Request, RequestBody, RequestNo, Ticket, Welcome,
+    Answer, AnswerBody, Change, ClientId, DiskState, Envelope, Greeting, Hello, NodeFigures, NodeReport, Query,
+    Refusal, ReplicaReport, Reply, Request, RequestBody, RequestNo, Ticket, Welcome,
 };
 pub use directory::{
     ClusterSnapshot, Directory, DirectoryAnswer, DirectoryAsk, JobReport, JobState, Order, OrderError, PlacementReport,
@@ -85,4 +88,5 @@ pub use policy::{HomeChange, PolicyReport, PolicyReview, PolicySource, Unmet};
 pub use receipt::Receipt;
 pub use session::{NotASession, Session};
 pub use shard_location::ShardLocation;
+pub use untrusted_source::UntrustedSource;
 pub use upgrade::{Hold, NodeLevel, NodeVersion, ProcessLevel, UpgradeOrder, UpgradeReport};

@@ -2,6 +2,7 @@
 
 use paxos::NodeId;
 use serde::{Deserialize, Serialize};
+use std::ops::Bound;
 
 /// The first and the last node of each run, ascending.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -18,6 +19,13 @@ impl NodeRuns {
     pub fn contains(&self, node: NodeId) -> bool {
         let run = self.0.partition_point(|(_, last)| *last < node);
         self.0.get(run).is_some_and(|(first, _)| *first <= node)
+    }
+
+    /// The ranges of the ids that are not in the set, ascending.
+    pub fn gaps(&self) -> impl Iterator<Item = (Bound<NodeId>, Bound<NodeId>)> {
+        let starts = self.0.iter().map(|(_, last)| Bound::Excluded(*last));
+        let ends = self.0.iter().map(|(first, _)| Bound::Excluded(*first));
+        std::iter::once(Bound::Unbounded).chain(starts).zip(ends.chain([Bound::Unbounded]))
     }
 }
 
@@ -45,5 +53,8 @@ mod tests {
         let runs: NodeRuns = (0..1_100).map(NodeId).filter(is_member).collect();
         assert_eq!(runs.0.len(), 3);
         assert!((0..1_100).map(NodeId).all(|node| runs.contains(node) == is_member(&node)));
+
+        let is_in_gap = |node: NodeId| runs.gaps().any(|gap| std::ops::RangeBounds::contains(&gap, &node));
+        assert!((0..1_100).map(NodeId).all(|node| is_in_gap(node) != is_member(&node)));
     }
 }

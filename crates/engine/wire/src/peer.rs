@@ -6,6 +6,7 @@
 use crate::accounts::AccessMessage;
 use crate::cheers::CheerMessage;
 use crate::codec::{self, CodecError};
+use crate::forwarding::ForwardMessage;
 use crate::fragments::PartFragment;
 use crate::memory::MemoryState;
 use crate::splits::ProfileMessage;
@@ -291,6 +292,8 @@ pub enum PeerMessage {
     Fragment(Box<PartFragment>),
     /// Whether the roster of a node that has just started is current.
     RosterCheck(Box<RosterCheck>),
+    /// A client's request on its way to the leader, or the answer.
+    Forward(Box<ForwardMessage>),
 }
 
 /// A message between a node that has just started and its peers.
@@ -307,7 +310,7 @@ pub enum RosterCheck {
 /// A node's own assessment of whether it can commit writes.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 pub struct Health {
-    /// Whether its disk takes writes.
+    /// Whether its disk is [sound](crate::DiskState::Sound).
     pub writable: bool,
     /// Whether it votes in shards whose members have never changed.
     pub founded: bool,
@@ -323,9 +326,14 @@ pub struct Health {
     /// Its memory, for a receiver of feature level 5.
     #[serde(default)]
     pub memory: MemoryState,
+    /// The shards whose serving leaders the sender reaches and the receiver does not, ascending; for a close peer of feature level 7.
+    #[serde(default)]
+    pub relayed: Vec<ShardId>,
 }
 
-primitives::serialize_trailing!(Health as "Health" { writable, founded, version, served, acknowledged; unserved_children, memory });
+primitives::serialize_trailing!(Health as "Health" {
+    writable, founded, version, served, acknowledged; unserved_children, memory, relayed
+});
 
 /// A node's status report to the controller.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]

@@ -1,5 +1,6 @@
 //! The processes that run beside the nodes: what each reports on itself, and how many the cluster expects.
 
+use paxos::NodeId;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use world::FeatureLevel;
@@ -63,11 +64,17 @@ pub enum ProcessFault {
     SettingsUnusable,
     /// Its files override some stored settings with other values.
     SettingsOverridden,
+    /// A node's disk does not finish its writes in time.
+    DiskStalled,
+    /// A node's disk has no space.
+    DiskFull,
+    /// A standalone gateway does not reach nodes that run.
+    CutOff,
 }
 
 impl ProcessFault {
     /// All faults.
-    pub const ALL: [Self; 11] = [
+    pub const ALL: [Self; 14] = [
         Self::GameServer,
         Self::NotServing,
         Self::StaleSeeds,
@@ -79,11 +86,20 @@ impl ProcessFault {
         Self::RestartPending,
         Self::SettingsUnusable,
         Self::SettingsOverridden,
+        Self::DiskStalled,
+        Self::DiskFull,
+        Self::CutOff,
     ];
 
     /// The feature level with which this was introduced.
     pub fn since(self) -> FeatureLevel {
-        if self <= Self::HeavyCallers { FeatureLevel::FIFTH } else { FeatureLevel::SIXTH }
+        if self <= Self::HeavyCallers {
+            FeatureLevel::FIFTH
+        } else if self <= Self::SettingsOverridden {
+            FeatureLevel::SIXTH
+        } else {
+            FeatureLevel::SEVENTH
+        }
     }
 
     /// The kind of its warning, and its label in metrics.
@@ -100,6 +116,9 @@ impl ProcessFault {
             Self::RestartPending => "settings_pending",
             Self::SettingsUnusable => "settings_unusable",
             Self::SettingsOverridden => "settings_overridden",
+            Self::DiskStalled => "disk_stalled",
+            Self::DiskFull => "disk_full",
+            Self::CutOff => "gateway_cut_off",
         }
     }
 }
@@ -135,6 +154,9 @@ pub struct ProcessReport {
     pub is_leaving: bool,
     /// Its settings and faults.
     pub state: ProcessState,
+    /// The nodes that do not answer a gateway's heartbeats, or keep failing to. From feature level 7 on.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unreached: Vec<NodeId>,
 }
 
 /// How many processes of a group should run.

@@ -102,7 +102,7 @@ pub struct Deployment {
     pub region: String,
     /// Its zone; empty if it names none.
     pub zone: String,
-    /// The peers that it does not hear; `None` while it is still connecting after its start.
+    /// The peers that it does not hear, or whose link keeps failing; `None` while it is still connecting after its start.
     pub unheard: Option<Vec<NodeId>>,
     /// Empty unless the node runs the controller.
     pub risks: PlacementRisks,

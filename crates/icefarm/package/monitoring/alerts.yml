@@ -152,6 +152,13 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} is full: it decides nothing until there is space"
           runbook: "The disk is full"
+      - alert: IcefarmDiskStalled
+        expr: max by (instance) (icefarm_process_fault{fault="disk_stalled"}) == 1
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: "The disk of {{ $labels.instance }} does not finish its writes in time: its votes cannot be relied on"
+          runbook: "A slow disk"
       - alert: IcefarmDiskFillsUp
         expr: predict_linear(icefarm_disk_free_bytes[6h], 24 * 3600) < 0
         for: 1h
@@ -291,12 +298,19 @@ groups:
           summary: "{{ $value }} standalone gateways are down: too few may be left for the players"
           runbook: "A gateway is down"
       - alert: IcefarmGatewayFault
-        expr: max by (fault) (icefarm_process_fault{fault=~"gateway_.*"}) == 1
+        expr: max by (fault) (icefarm_process_fault{fault=~"gateway_not_serving|gateway_seeds_stale"}) == 1
         for: 2m
         labels: { severity: warning }
         annotations:
           summary: "A standalone gateway refuses players, or could not start again: {{ $labels.fault }}"
           runbook: "A gateway is down"
+      - alert: IcefarmGatewayCutOff
+        expr: max(icefarm_process_fault{fault="gateway_cut_off"}) == 1
+        for: 30s
+        labels: { severity: warning }
+        annotations:
+          summary: "A standalone gateway does not reach a node that runs: `icefarm admin status` names both"
+          runbook: "A partition"
       - alert: IcefarmGameServerFailing
         expr: max(icefarm_process_fault{fault="game_server_failing"}) == 1
         for: 3m

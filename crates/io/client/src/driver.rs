@@ -558,7 +558,7 @@ impl Driver {
             // The caller may have timed out.
             let _ = caller.send(Err(Unanswered::TooOld));
         } else if let Some(id) = self.direct.begin(link, caller) {
-            self.enqueue(link, Request { id, body });
+            self.enqueue(link, Request::new(id, body));
         }
     }
 

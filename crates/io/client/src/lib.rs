@@ -34,7 +34,6 @@ mod shared_documents;
 mod shared_reads;
 mod sites;
 mod status;
-mod stop_check;
 mod stopwatch;
 mod subscriptions;
 mod trace;
@@ -42,11 +41,14 @@ mod watch;
 
 pub use channels::{ChannelRead, FollowedChannel, Posted};
 pub use client::{CensusRead, Client, Consistency, EstateRead, FieldRead, Options, PlayerRead, ReadOptions, ViewRead};
+#[doc(hidden)]
+pub use client_proto::StopCheck;
 pub use client_proto::{
     Applied, Given, Options as RequestOptions, PackedFields, Read, Reason, SlaCounts, SlaResult, Success,
 };
 #[doc(hidden)]
 pub use client_proto::{ChunkUpdate, Delay, Freshness, Notice, Now, TilesUpdate};
+pub use client_proto::{ShardStatus, Shards};
 #[doc(hidden)]
 pub use direct::Unanswered;
 pub use documents::{ChangeReply, DocumentRead};
@@ -64,9 +66,7 @@ pub use shared_documents::{FollowedDocument, MAX_LISTED_DOCUMENTS};
 #[doc(hidden)]
 pub use sites::LocalBuckets;
 pub use sites::{ChunkHome, Site, SiteQuery};
-pub use status::{NodeState, NodeStatus, ShardStatus, Shards};
-#[doc(hidden)]
-pub use stop_check::StopCheck;
+pub use status::{NodeState, NodeStatus};
 #[doc(hidden)]
 pub use subscriptions::{LandStream, StreamClock};
 #[doc(hidden)]

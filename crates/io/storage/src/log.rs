@@ -93,7 +93,7 @@ pub struct LogRecord {
 /// The log of a node. There is one writer, and calls block.
 pub trait Log {
     /// Adds a turn's records, in order. They stay in memory until the next [`Log::sync`] makes them durable; a crash
-    /// before that keeps some prefix of them.
+    /// before that keeps some prefix of them. A turn without records is written too, so that its sync tests the disk.
     ///
     /// After [`LogError::Full`] the log remains usable: when there is space, append the same records again before any
     /// others. Some of the first records may have been taken already, which does no harm because the last record of a

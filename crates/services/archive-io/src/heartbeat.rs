@@ -37,6 +37,7 @@ impl Heartbeat {
     /// Reports to every node, for as long as it is polled. Processes with the same `group` can replace each other.
     pub async fn run(&self, client: &Client, service: Service, group: &str) -> Infallible {
         let mut process = ProcessReport {
+            unreached: Vec::new(),
             group: ProcessGroup { kind: service.kind(), name: shortened(group) },
             id: RandomState::new().hash_one(()),
             is_leaving: false,

@@ -1,8 +1,8 @@
 //! Which client ids a player may have chosen, and their replacement by ids that no other player can name.
 
 use ring::digest;
-use shard::UntrustedSource;
-use wire::{ClientId, RequestBody, Ticket};
+use wire::forwarding::ScopedClient;
+use wire::{ClientId, RequestBody, Ticket, UntrustedSource};
 
 /// Where the client ids on a connection come from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -18,19 +18,20 @@ pub enum IdSource {
 impl IdSource {
     /// `None` if the request's client id stays as it is.
     #[inline]
-    pub fn source_to_scope(self, request: &RequestBody) -> Option<UntrustedSource> {
+    pub fn scope(self, request: &RequestBody) -> Option<ScopedClient> {
         let RequestBody::Write { envelope, .. } = request else { return None };
-        let client = envelope.ticket()?.client;
-        match self {
-            Self::Player => Some(UntrustedSource::Player),
-            Self::Gateway { own } => (own != Some(client)).then_some(UntrustedSource::Gateway),
-            Self::Trusted => None,
-        }
+        let ticket = envelope.ticket()?;
+        let source = match self {
+            Self::Player => UntrustedSource::Player,
+            Self::Gateway { own } if own != Some(ticket.client) => UntrustedSource::Gateway,
+            Self::Gateway { .. } | Self::Trusted => return None,
+        };
+        Some(ScopedClient { source, client: scoped_client(ticket) })
     }
 }
 
 /// The hash is cryptographic, so no player can choose an id that another has.
-pub fn scoped_client(ticket: &Ticket) -> ClientId {
+fn scoped_client(ticket: &Ticket) -> ClientId {
     let mut hash = digest::Context::new(&digest::SHA256);
     hash.update(&ticket.client.0.to_be_bytes());
     hash.update(ticket.player.as_bytes());

@@ -91,7 +91,7 @@ impl LegacyClients {
             let after = if shard == asked { after } else { Slot::ZERO };
             let query = Query::Changes { rect, seen: None, wait_ms: 0 };
             let body = RequestBody::Read { shard, query, level, after, past: Vec::new() };
-            self.delayed.push_back((now.plus(micros(POLL_DELAY)), conn, Request { id: request.id, body }));
+            self.delayed.push_back((now.plus(micros(POLL_DELAY)), conn, Request::new(request.id, body)));
             self.cursors.insert((conn, request.id), Cursor { index: (index + 1) % count, count });
         }
         None
@@ -159,10 +159,7 @@ mod tests {
     fn watch(shard: ShardId, seen: Slot) -> Request {
         let rect = Rect::new(FieldId::new(0, 0).unwrap(), 256, 256).unwrap();
         let query = Query::Changes { rect, seen: Some(seen), wait_ms: 1_000 };
-        Request {
-            id: 5,
-            body: RequestBody::Read { shard, query, level: Level::Eventual, after: seen, past: Vec::new() },
-        }
+        Request::new(5, RequestBody::Read { shard, query, level: Level::Eventual, after: seen, past: Vec::new() })
     }
 
     /// The shards that answer four queries of a watch of `shard`, if they are rewritten.
@@ -176,7 +173,7 @@ mod tests {
                 (legacy.take_due(Mono(micros(POLL_DELAY).0 - 1)), legacy.next_due()),
                 (None, Some(Mono(micros(POLL_DELAY).0)))
             );
-            let (_, Request { id, body }) = legacy.take_due(Mono(micros(POLL_DELAY).0))?;
+            let (_, Request { id, body, .. }) = legacy.take_due(Mono(micros(POLL_DELAY).0))?;
             let (shard, _, level) = body.read()?;
             let receipt = Receipt { shard, node: NodeId(1), slot: applied, level, bound_ms: None };
             let mut answers = [Answer::new(id, AnswerBody::Read { reply: Reply::Player(None), receipt })];
@@ -205,11 +202,11 @@ mod tests {
     #[test]
     fn an_outdated_connection_stays_as_long_as_it_needs_no_map() {
         let mut legacy = LegacyClients::default();
-        let harmless = [watch(ShardId(1), Slot(1)), Request { id: 6, body: RequestBody::Node }];
+        let harmless = [watch(ShardId(1), Slot(1)), Request::new(6, RequestBody::Node)];
         let query = Query::Field(FieldId::new(0, 0).unwrap());
         let body =
             RequestBody::Read { shard: ShardId(1), query, level: Level::Eventual, after: Slot::ZERO, past: Vec::new() };
-        let read = [Request { id: 7, body }];
+        let read = [Request::new(7, body)];
         assert!(!legacy.must_reconnect(CONN, &read));
         legacy.mark_outdated(vec![CONN]);
         assert!(!legacy.must_reconnect(CONN, &harmless) && legacy.must_reconnect(CONN, &read));

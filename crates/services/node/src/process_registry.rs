@@ -196,7 +196,7 @@ mod tests {
             let group = ProcessGroup { kind: ProcessKind::Gateway, name: "VA".to_owned() };
             self.registry.record(
                 self.now,
-                ProcessReport { group, id, is_leaving, state: ProcessState::default() },
+                ProcessReport { group, id, is_leaving, state: ProcessState::default(), unreached: Vec::new() },
                 FeatureLevel::NEWEST,
             );
         }

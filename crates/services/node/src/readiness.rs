@@ -11,7 +11,7 @@ use std::fmt::Write;
 use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
-use wire::PeerRefusal;
+use wire::{DiskState, PeerRefusal};
 
 /// Nodes that boot together have all met within this time. Until then, a silent peer does not count as lost.
 const STARTUP_GRACE: Duration = Duration::from_secs(10);
@@ -27,6 +27,19 @@ pub(crate) struct DataInfo {
     pub marker: Option<PathBuf>,
     /// The disk's incarnation, if it waits for a founding permit.
     pub awaited_permit: Option<Incarnation>,
+}
+
+impl DataInfo {
+    fn disk_problem(&self, state: DiskState) -> Option<String> {
+        let problem = match state {
+            DiskState::Sound => return None,
+            DiskState::Stalled => {
+                "is stalled: a write to it has timed out; this node continues by itself when writes are in time"
+            }
+            DiskState::Full => "is full: free space on it; this node then continues by itself",
+        };
+        Some(format!("the disk of {} {problem}", self.path.display()))
+    }
 }
 
 /// Updated at intervals by the driver, and read by the gateway.
@@ -110,6 +123,9 @@ impl NodeReadiness {
             }
             missing.push(Missing { what: "keys", detail });
         }
+        let disk = data.disk_problem(host.disk_state(now));
+        missing.extend(disk.map(|detail| Missing { what: "disk", detail }));
+
         let is_outage = host.is_nothing_served(now);
         if host.is_ready() && !is_outage {
             *lenient_from = Some(now);
@@ -118,13 +134,6 @@ impl NodeReadiness {
         let is_lenient = now >= *lenient_from.get_or_insert(now.plus(micros(STARTUP_GRACE)));
         if is_lenient && host.serves_what_it_can() && !is_outage {
             return;
-        }
-        if host.is_disk_full() {
-            let detail = format!(
-                "the disk of {} is full: free space on it; this node then continues by itself",
-                data.path.display()
-            );
-            missing.push(Missing { what: "disk", detail });
         }
         if let Some((shards, by)) = host.disowned() {
             let detail = format!(

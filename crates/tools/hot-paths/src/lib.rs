@@ -134,7 +134,7 @@ impl Scene {
                     claim(field),
                 );
                 let body = RequestBody::Write { shard: ShardId(64), envelope };
-                Prepared::Request(Box::new(Request { id: 1 << 20, body }))
+                Prepared::Request(Box::new(Request::new(1 << 20, body)))
             }
             Path::Answer => {
                 let mut land = Land::new(world.seed, world.rules);

@@ -86,7 +86,7 @@ impl Expected {
 }
 
 /// Each kind of message, in the order of [`kind`], and when each [`Role`] is expected to receive it: `o` often, `r` rarely, `.` never.
-const KINDS: [(&str, &str); 41] = [
+const KINDS: [(&str, &str); 42] = [
     ("PreVote", "ooooorr"),
     ("PreVoted", "ooo.r.."),
     ("Prepare", "oooorrr"),
@@ -128,6 +128,7 @@ const KINDS: [(&str, &str); 41] = [
     ("Estate", "roo.r.."),
     ("EstateAck", "rro.r.."),
     ("Profile", "......o"),
+    ("Forward", "......o"),
 ];
 
 /// Counters that are expected only in long campaigns.
@@ -203,6 +204,7 @@ pub fn kind(message: &PeerMessage) -> usize {
         PeerMessage::Estate { .. } | PeerMessage::Estates { .. } => 38,
         PeerMessage::EstateAck { .. } | PeerMessage::EstateAcks { .. } => 39,
         PeerMessage::Profile(_) => 40,
+        PeerMessage::Forward(_) => 41,
     }
 }
 
@@ -241,6 +243,7 @@ pub fn shard(message: &PeerMessage) -> Option<placement::ShardId> {
         | PeerMessage::StatusPoll
         | PeerMessage::StatusReport(_)
         | PeerMessage::Profile(_)
+        | PeerMessage::Forward(_)
         | PeerMessage::Roster(_)
         | PeerMessage::RosterCheck(_)
         | PeerMessage::Introduction(_)

@@ -169,6 +169,8 @@ pub struct Oracle {
     expired: BTreeSet<(PlayerNo, RequestNo)>,
     /// The acknowledged slots, with their times.
     acknowledged: Acknowledged,
+    /// The receipts that leaders have sent to relays.
+    relayed: BTreeSet<(NodeId, ShardId, Slot)>,
     /// What every client has seen and written.
     sessions: Sessions,
     watches: Watches,
@@ -217,6 +219,7 @@ impl Oracle {
             decided: BTreeMap::new(),
             expired: BTreeSet::new(),
             acknowledged: Acknowledged::default(),
+            relayed: BTreeSet::new(),
             sessions: Sessions::default(),
             watches: Watches::default(),
             players,

@@ -104,6 +104,7 @@ pub(crate) fn drop_connection_state(frame: &mut Frame, reads: FeatureLevel) {
         | PeerMessage::Introduction(_)
         | PeerMessage::Refused(_)
         | PeerMessage::RosterCheck(_)
+        | PeerMessage::Forward(_)
         | PeerMessage::Health(_) => true,
         PeerMessage::Paxos { .. }
         | PeerMessage::Members { .. }

@@ -166,8 +166,10 @@ counters! {
     items = "",
     /// Pages that checkpoints wrote or deleted.
     pages = "",
-    /// Synced writes.
+    /// Synced writes with records.
     writes = "writes",
+    /// Empty writes, by which idle nodes test their disks.
+    disk_tests = "disk tests",
     /// Power failures that lost records which had not been synced.
     torn = "torn tails",
     /// Power failures that some unsynced records survived.

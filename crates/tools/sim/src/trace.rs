@@ -87,6 +87,7 @@ fn peer(message: &PeerMessage) -> String {
         PeerMessage::Cheer(message) => format!("cheer: {message:?}"),
         PeerMessage::Access(message) => format!("access list: {message:?}"),
         PeerMessage::Profile(message) => format!("{message:?}"),
+        PeerMessage::Forward(message) => format!("forwarded: {message:?}"),
         PeerMessage::StatusPoll => "status poll".to_owned(),
         PeerMessage::StatusReport(report) => format!("has {} replicas, leads {}", report.replicas, report.leads.len()),
         PeerMessage::RosterCheck(check) => format!("roster check {check:?}"),

@@ -39,7 +39,7 @@ pub async fn exchange(profile: Profile, peers: u32, frames_per_s: f64) -> Result
     let query = Query::Fields(Vec::new());
     let body =
         RequestBody::Read { shard: ShardId(1), query, level: Level::Eventual, after: Slot::ZERO, past: Vec::new() };
-    let frame = encode(&vec![Request { id: 1, body }]);
+    let frame = encode(&vec![Request::new(1, body)]);
     let mut pace = Pace::new(frames_per_s);
     loop {
         if !pace.is_due() {

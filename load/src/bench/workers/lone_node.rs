@@ -6,7 +6,7 @@ use paxos::{Incarnation, NodeId, Recovered};
 use placement::{Founding, KeyId, PolicyBook, ShardInfo, ShardMap};
 use shard::ConnId;
 use std::sync::Arc;
-use wire::{Answer, Hold, NodeFigures, NodeReport, Request, Roster};
+use wire::{Answer, Hold, NodeReport, Request, Roster};
 use world::{FeatureLevel, Millis, World};
 
 const ME: NodeId = NodeId(1);
@@ -88,8 +88,6 @@ fn at(mono: Mono) -> Now {
 fn config(world: World, shards: u32, workers: Option<Arc<dyn Workers>>) -> Result<HostConfig, Failure> {
     let founding = Founding { seed: world.seed, shards, voters: 1, nodes: vec![ME] };
     let (map, level, second) = (founding.map()?, FeatureLevel::NEWEST, Micros::from_secs(1));
-    let (region, quic, http, data, version, hears) = Default::default();
-    let figures = NodeFigures::default();
     Ok(HostConfig {
         me: ME,
         boot: 1,
@@ -127,22 +125,7 @@ fn config(world: World, shards: u32, workers: Option<Arc<dyn Workers>>) -> Resul
         estate_interval: Some(shard::ESTATE_INTERVAL),
         workers,
         random_seed: 1,
-        report: NodeReport {
-            node: ME,
-            boot: 0,
-            region,
-            zone: String::new(),
-            machine: String::new(),
-            pid: 0,
-            quic,
-            http,
-            data,
-            version,
-            leads: 0,
-            replicas: 0,
-            hears,
-            figures,
-        },
+        report: NodeReport::blank(ME),
         upgrade: UpgradeConfig {
             program: String::new(),
             reads: level,

@@ -47,7 +47,7 @@ fn measure(workers: NonZeroUsize, claims: u64, per_turn: u64) -> Result<Rates, F
             let envelope =
                 Envelope::Command(Ticket { client, number: RequestNo(id), floor, deadline, player }, command);
             let shard = node.map().shard_of(Bucket::of_chunk(seed, field.chunk())).shard;
-            Ok(Request { id, body: RequestBody::Write { shard, envelope } })
+            Ok(Request::new(id, RequestBody::Write { shard, envelope }))
         };
         let requests = (done + 1..=done + per_turn).map(request).collect::<Result<Vec<_>, Failure>>()?;
 

@@ -297,6 +297,22 @@ tests:
               runbook: "The disk is full"
       - { eval_time: 7m, alertname: IcefarmDiskFull, exp_alerts: [] }
 
+  - name: a disk stalls
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_process_fault{instance="n1",fault="disk_stalled"}', values: 0x4 1x2 0 }
+      - { series: 'icefarm_process_fault{instance="n2",fault="disk_stalled"}', values: 0x8 }
+    alert_rule_test:
+      - { eval_time: 5m, alertname: IcefarmDiskStalled, exp_alerts: [] }
+      - eval_time: 6m
+        alertname: IcefarmDiskStalled
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: n1 }
+            exp_annotations:
+              summary: "The disk of n1 does not finish its writes in time: its votes cannot be relied on"
+              runbook: "A slow disk"
+      - { eval_time: 8m, alertname: IcefarmDiskStalled, exp_alerts: [] }
+
   - name: a disk fills steadily, and is then enlarged
     interval: 1m
     input_series:
@@ -553,6 +569,22 @@ tests:
               summary: "A standalone gateway refuses players, or could not start again: gateway_not_serving"
               runbook: "A gateway is down"
       - { eval_time: 9m, alertname: IcefarmGatewayFault, exp_alerts: [] }
+
+  - name: a gateway does not reach a node that runs
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_process_fault{instance="n1",fault="gateway_cut_off"}', values: 0x9 }
+      - { series: 'icefarm_process_fault{instance="n2",fault="gateway_cut_off"}', values: 0x4 1x3 0 }
+    alert_rule_test:
+      - eval_time: 7m
+        alertname: IcefarmGatewayCutOff
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: "A standalone gateway does not reach a node that runs: `icefarm admin status` names both"
+              runbook: "A partition"
+      - { eval_time: 7m, alertname: IcefarmGatewayFault, exp_alerts: [] }
+      - { eval_time: 9m, alertname: IcefarmGatewayCutOff, exp_alerts: [] }
 
   - name: the game server fails
     interval: 1m

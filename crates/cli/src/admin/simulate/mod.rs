@@ -60,6 +60,7 @@ pub async fn run(session: &Session<'_>, args: &SimulateArgs) -> Result<(), Failu
         lose: nodes::lost(directory, &add, &args.lose)?,
         policy: file.map(|(name, text)| policy::parse(session, &name, &text, snapshot.founded.0)).transpose()?,
         add,
+        impairments: session.client.impairments().await.map_err(|error| session.explain(ACTION, &error))?,
     };
     let replace_after_s = scenario.policy.as_ref().and_then(|next| next.replace_after_s);
     let context = forecast::Context {

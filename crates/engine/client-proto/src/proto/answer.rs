@@ -92,7 +92,7 @@ impl ClientProto {
                 }
                 match (sent, part.target) {
                     (Some(_), Target::Bucket(bucket)) if learns => {
-                        self.routes.leads(bucket, receipt.node);
+                        self.routes.answered(bucket, receipt.node, node);
                         self.retry_budget.earn();
                     }
                     (Some(sent), _) if !part.waits() => {
@@ -166,13 +166,13 @@ impl ClientProto {
         }
     }
 
-    /// Records a command's receipts and, if `learns`, that `node` leads the shard.
+    /// Records a command's receipts and, if `learns`, that their node leads the shard and is reached through `node`.
     fn decided(&mut self, node: NodeId, target: Target, learns: bool, receipts: &[Receipt]) {
         for receipt in receipts {
             self.session.saw(receipt.shard, receipt.slot);
         }
         if let (true, Target::Bucket(bucket)) = (learns, target) {
-            self.routes.leads(bucket, node);
+            self.routes.answered(bucket, receipts.first().map_or(node, |receipt| receipt.node), node);
             self.retry_budget.earn();
         }
     }
@@ -401,6 +401,7 @@ impl ClientProto {
 
     /// Follows a redirect from `node`. Without a usable hint, backs off and records `otherwise` as the reason.
     fn follow(&mut self, key: Key, node: NodeId, hint: Option<NodeId>, otherwise: Reason) {
+        let has_declined_to_forward = self.parts.get(key).is_some_and(|part| self.should_forward(part, node));
         self.clear_leader(key, node);
         let hint = hint.filter(|hint| *hint != node);
         let part = self.parts.get_mut(key).expect("the caller has seen it");
@@ -408,10 +409,14 @@ impl ClientProto {
             self.routes.leads(bucket, hint);
         }
         part.retries.not_cut_off(node);
-        // The followers of a leader that has just fallen silent still name it for a while, so going back to it would be
-        // of no use.
-        let hint = hint.filter(|hint| self.nodes.is_responsive(*hint) && part.only.is_none());
-        if hint.is_some_and(|hint| part.retries.follow(hint)) {
+
+        // Going back to a silent leader would be of no use, but the node that names it may still reach it.
+        let part = self.parts.get(key).expect("seen just now");
+        let direct = hint.filter(|hint| self.nodes.is_responsive(*hint) && part.only.is_none());
+        let may_relay = hint.is_some() && !has_declined_to_forward && self.should_forward(part, node);
+        let next = direct.or(may_relay.then_some(node));
+        let retries = &mut self.parts.get_mut(key).expect("seen just now").retries;
+        if next.is_some_and(|next| retries.follow(next)) {
             self.parts.make_ready(key);
         } else {
             self.back_off(key, otherwise, 0);

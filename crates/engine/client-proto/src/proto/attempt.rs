@@ -236,7 +236,9 @@ impl ClientProto {
     fn choose_replica(&mut self, key: Key) -> Option<NodeId> {
         let part = self.parts.get(key).expect("the caller has seen it");
         if let Some(only) = part.only {
-            return Some(only).filter(|node| self.nodes.is_connected(*node));
+            // A player waits for the holdings, which the shards can also report one by one.
+            let is_hopeless = matches!(part.body, Body::Holdings(_)) && !self.nodes.is_responsive(only);
+            return Some(only).filter(|node| self.nodes.is_connected(*node) && !is_hopeless);
         }
         if part.is_leaderless() {
             return self.nodes.closest(self.options.home, part.retries.avoid);
@@ -274,8 +276,8 @@ impl ClientProto {
             return nearest;
         }
         let usable = |node: &NodeId| self.nodes.is_responsive(*node) && Some(*node) != part.retries.avoid;
-        if let Some(leader) = row.leader.filter(usable) {
-            return Some(leader);
+        if let Some(node) = row.leader.filter(usable).or_else(|| self.relay_of(row).filter(usable)) {
+            return Some(node);
         }
         // This goes round the voters, starting after the one asked last.
         let last = part.retries.avoid.and_then(|avoid| row.voters.iter().position(|voter| *voter == avoid));
@@ -346,7 +348,7 @@ impl ClientProto {
                 unreachable!("these have a bucket")
             }
         };
-        Request { id: label, body }
+        Request { id: label, body, may_forward: self.should_forward(part, node) }
     }
 }
 

@@ -45,8 +45,9 @@ impl ClientProto {
             let Some((_, _, bucket)) = self.parts.get(first).and_then(field_read) else { continue };
             let shard = self.routes.row(bucket).shard;
             let (after, past) = (self.seen(shard, level), self.merged_shards_seen(last, level));
+            let may_forward = self.parts.get(first).is_some_and(|part| self.should_forward(part, node));
             let body = RequestBody::Read { shard, query: Query::Fields(fields), level, after, past };
-            return Some((node, Request { id: self.batches.sent(node, labels), body }));
+            return Some((node, Request { id: self.batches.sent(node, labels), body, may_forward }));
         }
         None
     }

@@ -8,6 +8,7 @@
 //! | `attempt` | how a part is sent: to which node, when it is sent again, and when it is given up |
 //! | `answer` | what a node's answer means |
 //! | `batching` | batched single-field reads |
+//! | `forwarding` | requests that go through another node, because the leader is out of reach |
 //! | `delays` | where a slow operation spent its time |
 //! | `sla` | reads under an SLA |
 //! | `subscribing` | subscriptions |
@@ -18,6 +19,7 @@ mod answer;
 mod attempt;
 mod batching;
 mod delays;
+mod forwarding;
 mod probing;
 mod shard_lookup;
 mod sla;

@@ -39,9 +39,10 @@ impl ClientProto {
         }
     }
 
-    /// Notes that `node` has let an attempt time out. If it has said nothing since `sent`, it is silent.
+    /// Notes that `node` has let an attempt from the time `sent` time out. Answers to earlier attempts may have arrived before its link
+    /// failed, so it is silent if it has said nothing in the second half of the wait.
     pub(super) fn suspect(&mut self, node: NodeId, sent: Now) {
-        self.nodes.timed_out(node, sent);
+        self.nodes.timed_out(node, sent.plus(self.now.since(sent) / 2));
         if self.probes.due.is_none() && self.nodes.is_any_silent() {
             self.probes.due = Some(self.within(PROBE_INTERVAL));
         }
@@ -71,7 +72,7 @@ impl ClientProto {
             if self.nodes.is_connected(node) {
                 let (query, level) = (Query::Fields(Vec::new()), Level::Eventual);
                 let body = RequestBody::Read { shard: row.shard, query, level, after: Slot::ZERO, past: Vec::new() };
-                return Some((node, Request { id: NO_PART, body }));
+                return Some((node, Request::new(NO_PART, body)));
             }
         }
         None

@@ -91,7 +91,7 @@ impl ClientProto {
     pub(super) fn send_lookup(&mut self) -> Option<(NodeId, Request)> {
         while let Some((node, bucket)) = self.lookups.due.pop() {
             if self.nodes.is_connected(node) {
-                return Some((node, Request { id: NO_PART, body: RequestBody::Locate(bucket) }));
+                return Some((node, Request::new(NO_PART, RequestBody::Locate(bucket))));
             }
         }
         None

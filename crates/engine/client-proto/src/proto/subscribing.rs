@@ -39,7 +39,7 @@ impl ClientProto {
 
     pub(super) fn send_ask(&mut self) -> Option<(NodeId, Request)> {
         let (node, ask) = self.subscriptions.poll_ask(self.now)?;
-        Some((node, Request { id: NO_PART, body: RequestBody::Stream(Box::new(ask)) }))
+        Some((node, Request::new(NO_PART, RequestBody::Stream(Box::new(ask)))))
     }
 
     /// Runs `change`, and starts the lookups that it asks for.

@@ -73,7 +73,7 @@ fn the_same_calls_give_the_same_requests() {
                 play.refuse(&sent, not_leader(None));
             }
             while let Some(outcome) = play.outcome() {
-                let ended = wire::Request { id: outcome.0.slot() as u64, body: wire::RequestBody::Node };
+                let ended = wire::Request::new(outcome.0.slot() as u64, wire::RequestBody::Node);
                 log.push((play.now(), (N1, ended)));
             }
             if play.next_timeout().is_none() {

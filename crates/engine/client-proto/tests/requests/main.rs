@@ -5,6 +5,7 @@ mod batches;
 mod bounds;
 mod cheers;
 mod commands;
+mod forwarding;
 mod harness;
 mod moved;
 mod on_behalf;

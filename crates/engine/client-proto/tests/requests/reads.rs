@@ -5,7 +5,7 @@ use client_proto::{Applied, Failure, Read, Reason, Success};
 use intershard::Due;
 use std::collections::BTreeSet;
 use wire::Rows;
-use wire::{AnswerBody, Holdings, Level, NodeFigures, NodeReport, Query, Refusal, Reply};
+use wire::{AnswerBody, Holdings, Level, NodeReport, Query, Refusal, Reply};
 use world::{Acorns, Bucket, FeatureLevel, FieldId, PlayerView, Rect};
 
 fn query(sent: &Sent) -> (placement::ShardId, Query) {
@@ -267,22 +267,7 @@ fn reports_are_asked_for_once() {
     assert!(matches!(play.failure(), Failure::Unavailable { reason: Reason::Timeout, missing, .. } if missing == [N2]));
     play.report(N1).unwrap();
     let sent = play.one_sent();
-    let report = NodeReport {
-        node: N1,
-        boot: 0,
-        region: "local".into(),
-        zone: String::new(),
-        machine: String::new(),
-        pid: 7,
-        quic: String::new(),
-        http: String::new(),
-        data: String::new(),
-        version: String::new(),
-        leads: 1,
-        replicas: 1,
-        hears: vec![],
-        figures: NodeFigures::default(),
-    };
+    let report = NodeReport { region: "local".into(), pid: 7, leads: 1, replicas: 1, ..NodeReport::blank(N1) };
     play.answer(&sent, AnswerBody::Node(Box::new(report.clone())));
     assert_eq!(play.outcome().unwrap().1, Ok(Success::Node(Box::new(report))));
     play.replicas(N1).unwrap();

@@ -90,6 +90,9 @@ fn a_hint_back_to_the_node_that_has_just_fallen_silent_is_not_followed_until_it_
     let second = play.next_sent();
     assert_eq!((lost.0, second.0), (N1, N2));
     play.refuse(&second, not_leader(Some(N1)));
+    let forwarded = play.one_sent();
+    assert_eq!((forwarded.0, forwarded.1.may_forward), (N2, true), "n2 may still reach it");
+    play.refuse(&forwarded, not_leader(Some(N1)));
     assert_eq!(play.sent(), [], "its followers do not know yet");
     let third = play.next_sent();
     assert_eq!(third.0, N3);
@@ -104,7 +107,7 @@ fn a_slow_shard_on_a_node_that_answers_others_does_not_make_the_node_suspect() {
     let (slow, fast) = (play.field_in(0), play.field_in(0));
     play.claim(slow);
     play.one_sent();
-    play.pass(500);
+    play.pass(600);
     play.claim(fast);
     let answered = play.one_sent();
     play.apply(&answered);

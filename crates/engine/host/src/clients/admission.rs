@@ -181,10 +181,10 @@ mod tests {
         let now = at(crate::clock::Mono(3 * SECOND.0));
         for id in 1..=MAX_WAITING as u64 {
             let query = if id == 2 { watch.clone() } else { Query::View(rect()) };
-            host.handle_request(now, CONN, Request { id, body: read(query) });
+            host.handle_request(now, CONN, Request::new(id, read(query)));
         }
-        host.handle_request(now, CONN, Request { id: MAX_WAITING as u64 + 1, body: read(Query::View(rect())) });
-        host.handle_request(now, CONN, Request { id: MAX_WAITING as u64 + 2, body: read(watch) });
+        host.handle_request(now, CONN, Request::new(MAX_WAITING as u64 + 1, read(Query::View(rect()))));
+        host.handle_request(now, CONN, Request::new(MAX_WAITING as u64 + 2, read(watch)));
         nodes.run_until_idle();
         let by_node = AnswerBody::Refused(Refusal::Overloaded { retry_after_ms: RETRY_AFTER_MS });
         let refused = nodes.answers.iter().filter(|(_, answer)| answer.body == by_node);

@@ -3,6 +3,7 @@
 use crate::clock::Mono;
 use shard::ConnId;
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 use wire::{Answer, AnswerBody, Level, Refusal};
 
 /// The most buffers in the pool.
@@ -34,13 +35,27 @@ impl Answers {
 
     /// Takes all answers, which leave at `now`; those that have expired become refusals.
     pub fn take(&mut self, now: Mono) -> Vec<(ConnId, Vec<Answer>)> {
-        for (conn, at, _) in self.until.drain(..).filter(|&(_, _, until)| now >= until) {
+        self.refuse_expired(now);
+        self.until.clear();
+        self.until.shrink_to(MAX_POOLED_LEN);
+        std::mem::take(&mut self.by_conn).into_iter().collect()
+    }
+
+    /// Like [`Answers::take`], for the connections in `range` only.
+    pub fn take_range(&mut self, now: Mono, range: RangeInclusive<ConnId>) -> Vec<(ConnId, Vec<Answer>)> {
+        if self.by_conn.range(range.clone()).next().is_none() {
+            return Vec::new();
+        }
+        self.refuse_expired(now);
+        self.by_conn.extract_if(range, |_, _| true).collect()
+    }
+
+    fn refuse_expired(&mut self, now: Mono) {
+        for (conn, at, _) in self.until.extract_if(.., |(_, _, until)| now >= *until) {
             if let Some(answer) = self.by_conn.get_mut(&conn).and_then(|list| list.get_mut(at)) {
                 *answer = Answer::new(answer.id, AnswerBody::Refused(too_late(&answer.body)));
             }
         }
-        self.until.shrink_to(MAX_POOLED_LEN);
-        std::mem::take(&mut self.by_conn).into_iter().collect()
     }
 
     /// Returns a buffer to the pool.

@@ -94,7 +94,7 @@ mod tests {
             let query = Query::Player(PlayerName::new("sid").unwrap());
             let body =
                 RequestBody::Read { shard: ShardId(1), query, level, after: paxos::Slot::ZERO, past: Vec::new() };
-            Request { id: 1, body }
+            Request::new(1, body)
         };
         let mut demand = Demand::default();
         let requests = [read(Level::Strong), read(Level::Eventual), read(Level::Strong)];

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `admission` | limits on the requests that wait at all replicas together |
 //! | `refusals` | why this node cannot serve a request, and where the client should try instead |
+//! | `forwarding` | requests that go on to a leader which their client cannot reach |
 //! | `answers` | the answers of this turn, checked for expiry when they leave |
 //! | `streams` | subscriptions to land, players and the overview |
 //! | `sampler` | samples of live requests, for the consistency audit |
@@ -12,6 +13,7 @@
 mod admission;
 mod answers;
 mod demand;
+pub(crate) mod forwarding;
 mod refusals;
 pub(crate) mod sampler;
 pub(crate) mod streams;
@@ -72,6 +74,12 @@ impl Clients {
 
     pub fn take_answers(&mut self, now: Mono) -> Vec<(ConnId, Vec<Answer>)> {
         self.answers.take(now)
+    }
+
+    /// Takes the answers to the requests that other nodes have forwarded here.
+    pub fn take_relayed_answers(&mut self, now: Mono) -> impl Iterator<Item = (NodeId, Vec<Answer>)> + use<> {
+        let lists = self.answers.take_range(now, forwarding::RELAYS);
+        lists.into_iter().map(|(conn, answers)| (forwarding::relay_of(conn), answers))
     }
 
     pub fn reuse_answers(&mut self, list: Vec<Answer>) {

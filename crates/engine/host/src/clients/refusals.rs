@@ -13,6 +13,8 @@ pub(crate) struct Router<'a> {
     pub service: Service<'a>,
     pub map: &'a ShardMap,
     pub is_disk_full: bool,
+    /// Whether the node drops the leaders' messages until its disk answers again.
+    pub is_disk_hung: bool,
 }
 
 impl Router<'_> {
@@ -26,6 +28,28 @@ impl Router<'_> {
             return Some(Refusal::Moved { hint: None, map_version: self.map.version() });
         }
         Some(refusal)
+    }
+
+    /// The peer to forward a request to: the leader of its shard, if the request needs the leader and that is another node.
+    pub fn leader_for(&self, body: &RequestBody) -> Option<NodeId> {
+        let (shard, service) = (self.led_shard(body)?, self.service);
+        let followed = service.replicas.get(shard).and_then(|replica| service.serving_leader(shard, replica));
+        let leader = followed.or_else(|| service.reported_server(shard))?;
+        (leader != service.cluster.me() && service.cluster.forwards_with(leader)).then_some(leader)
+    }
+
+    /// The shard whose leader alone can answer the request, if there is one.
+    fn led_shard(&self, body: &RequestBody) -> Option<ShardId> {
+        if let RequestBody::Write { shard, envelope } = body {
+            return envelope.needs_leader().then_some(*shard);
+        }
+        if let RequestBody::Change { shard, .. } = body {
+            return Some(*shard);
+        }
+        if let RequestBody::Directory(_) = body {
+            return Some(self.map.shard_of(HOME).shard);
+        }
+        body.read().and_then(|(shard, _, level)| (level == Level::Strong).then_some(shard))
     }
 
     /// Whether the request needs a bucket that this node's map gives to another shard than the one that it names.
@@ -56,7 +80,9 @@ impl Router<'_> {
             RequestBody::Change { shard, .. }
             | RequestBody::Read { shard, level: Level::Strong, .. }
             | RequestBody::Gather { shard, level: Level::Strong, .. } => self.not_leading(*shard),
-            RequestBody::Read { shard, .. } | RequestBody::Gather { shard, .. } => self.no_replica(*shard),
+            RequestBody::Read { shard, .. } | RequestBody::Gather { shard, .. } => {
+                self.no_replica(*shard).or_else(|| self.left_behind(*shard))
+            }
             RequestBody::Directory(_) => self.not_leading(self.map.shard_of(HOME).shard),
             RequestBody::Node
             | RequestBody::Shards
@@ -92,6 +118,10 @@ impl Router<'_> {
         if leader.is_some_and(|node| cluster.detector().healthy(now, node, quorum)) {
             return Some(Refusal::NotLeader { leader });
         }
+        // The client goes to the relay as if that led, and learns there that it must ask for forwarding.
+        if let Some(relay) = cluster.relays(shard).next() {
+            return Some(Refusal::NotLeader { leader: Some(relay) });
+        }
         if self.is_disk_full {
             return Some(Refusal::DiskFull);
         }
@@ -125,11 +155,21 @@ impl Router<'_> {
         let missing: Vec<NodeId> = voters.iter().copied().filter(is_silent).collect();
         let silent = cluster.peers().iter().filter(|peer| is_silent(peer)).count();
         let is_isolated = 2 * silent > cluster.peers().len() && 2 * missing.len() > voters.len();
-        (is_isolated && self.service.reported_server(shard).is_none()).then_some(Refusal::NoQuorum { missing })
+        (is_isolated && self.next_hop(shard).is_none()).then_some(Refusal::NoQuorum { missing })
+    }
+
+    /// The peer that serves `shard`, or else a relay.
+    fn next_hop(&self, shard: ShardId) -> Option<NodeId> {
+        self.service.reported_server(shard).or_else(|| self.service.cluster.relays(shard).next())
+    }
+
+    /// Refuses a read of a replica that a hung disk keeps from following its shard, if the shard goes on elsewhere.
+    fn left_behind(&self, shard: ShardId) -> Option<Refusal> {
+        (self.is_disk_hung && self.next_hop(shard).is_some()).then_some(Refusal::TooStale { bound_ms: None })
     }
 
     fn no_replica(&self, shard: ShardId) -> Option<Refusal> {
-        let hint = || self.map.get(shard).and_then(|info| info.voters.first().copied());
+        let hint = || self.next_hop(shard).or_else(|| self.map.get(shard)?.voters.first().copied());
         let is_missing = self.service.replicas.get(shard).is_none();
         is_missing.then(|| Refusal::Moved { hint: hint(), map_version: self.map.version() })
     }

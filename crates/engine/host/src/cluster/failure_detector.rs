@@ -4,6 +4,8 @@
 //! heartbeat header lists the nodes that its sender reaches, so every node can tell whether a leader still reaches a quorum. A peer whose
 //! boot number changes has restarted, and no longer leads any shard.
 //!
+//! A reachable peer is *steady* unless its link flaps. Elections use any reachable peer, but advice to operators relies on steady ones.
+//!
 //! A [far](super::probe_schedule) peer stays reachable between its probes. Its time-out runs only while it owes an answer.
 //!
 //! Safety does not depend on this module. The probes also carry lease grants and commit watermarks; see [`crate::leadership`].
@@ -15,6 +17,7 @@ use crate::clock::{Micros, Mono, Now};
 use paxos::{Incarnation, NodeId, QuorumSystem};
 use primitives::{FeatureLevel, Millis};
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::{Bound, RangeBounds};
 use wire::NodeRuns;
 use wire::peer::HeartbeatHeader;
 
@@ -22,6 +25,8 @@ use wire::peer::HeartbeatHeader;
 const MIN_PROBE_GAP: Micros = Micros::from_ms(5);
 /// For how many rounds an unreachable far peer is probed after a sign of life.
 const RECOVERY_ROUNDS: u64 = 4;
+/// A link that fails twice within this time flaps, until it has not failed for as long.
+const FLAP_WINDOW: Micros = Micros::from_secs(10);
 
 #[derive(Debug, Default)]
 struct Peer {
@@ -37,6 +42,9 @@ struct Peer {
     round_trip: Option<Micros>,
     probed: Option<Mono>,
     incarnation: Option<Incarnation>,
+    /// When it last became unreachable in its current boot.
+    lost: Option<Mono>,
+    flaps_until: Mono,
 }
 
 #[derive(Debug)]
@@ -244,6 +252,11 @@ impl FailureDetector {
         let mut changes = Changes::default();
         while let Some((_, node)) = self.reachable.stalest().filter(|(at, _)| now.since(*at) > self.timeout()) {
             self.reachable.remove(node);
+            if let Some(peer) = self.peers.get_mut(&node)
+                && peer.lost.replace(now).is_some_and(|before| now.since(before) < FLAP_WINDOW)
+            {
+                peer.flaps_until = now.plus(FLAP_WINDOW);
+            }
             if self.is_close(node) {
                 // This node may be the one that is cut off.
                 self.expedite_all();
@@ -257,6 +270,26 @@ impl FailureDetector {
     pub fn is_reachable(&self, now: Mono, node: NodeId) -> bool {
         let is_in_time = |contact: Contact| contact.silent_since.is_none_or(|at| now.since(at) <= self.timeout());
         node == self.me || self.reachable.get(node).is_some_and(is_in_time)
+    }
+
+    /// Whether `node` is reachable over a link that does not flap.
+    pub fn is_steady(&self, now: Mono, node: NodeId) -> bool {
+        self.is_reachable(now, node) && self.peers.get(&node).is_none_or(|peer| now >= peer.flaps_until)
+    }
+
+    /// Whether `peer` has last reported that it reaches `node`.
+    pub fn peer_reaches(&self, peer: NodeId, node: NodeId) -> bool {
+        self.peers.get(&peer).is_some_and(|peer| peer.reachable.contains(node))
+    }
+
+    /// The other peers that this node reaches and `peer` does not.
+    pub fn unreached_by(&self, peer: NodeId) -> impl Iterator<Item = NodeId> {
+        let gaps = self.peers.get(&peer).into_iter().flat_map(|peer| peer.reachable.gaps());
+        let nodes = gaps.flat_map(|(after, before)| {
+            let is_in_gap = move |node: &NodeId| (after, before).contains(node);
+            self.reachable().range((after, Bound::Unbounded)).copied().take_while(is_in_gap)
+        });
+        nodes.filter(move |node| *node != peer)
     }
 
     /// Whether `node` has been silent for a whole time-out, counted from this node's boot if it never answered.
@@ -359,6 +392,9 @@ impl FailureDetector {
             return Changes::default();
         }
         (peer.boot, peer.header_number, peer.is_reconnected) = (Some(header.boot), header.number, false);
+        if restarted {
+            (peer.lost, peer.flaps_until) = (None, Mono(0));
+        }
         peer.offset = ClockOffset::new(header.wall, now);
         self.reachable.set_offset(from, peer.offset);
 

@@ -1,8 +1,8 @@
 //! Health reports: which shards each node *serves*, meaning that it leads them and a write would be chosen now.
 //!
 //! A leader needs a reachable quorum of voters whose votes count and whose disks take writes, and its proposals must be applied in time.
-//! Nodes exchange the result with their probes and whenever it changes, so every node knows what its clients would experience. Consensus
-//! does not depend on this module.
+//! Nodes exchange the result with their probes and whenever it changes, so every node knows what its clients would experience. A node that
+//! cannot reach a leader learns of its shards from a *relay*, a close peer that reaches both. Consensus does not depend on this module.
 
 use crate::clock::{Micros, Mono};
 use paxos::{NodeId, Slot};
@@ -40,6 +40,8 @@ pub(crate) struct Health {
     peers: BTreeMap<NodeId, Peer>,
     /// The nodes that are short of memory, perhaps including this one.
     memory: BTreeMap<NodeId, MemoryState>,
+    /// The shards for which each peer is a relay, ascending, and when it said so. This is empty while no link is cut.
+    relayed: BTreeMap<NodeId, (Mono, Vec<ShardId>)>,
 }
 
 impl Health {
@@ -99,6 +101,21 @@ impl Health {
         self.peers.get(&node).is_none_or(|peer| peer.writable && (peer.founded || configuration > 0))
     }
 
+    /// Whether the disk of `node` is sound, as far as it has said.
+    pub fn is_writable(&self, node: NodeId) -> bool {
+        self.peers.get(&node).is_none_or(|peer| peer.writable)
+    }
+
+    /// Each relay, with the shards that are served through it.
+    pub fn relays(&self) -> impl Iterator<Item = (NodeId, &[ShardId])> {
+        self.relayed.iter().map(|(node, (_, shards))| (*node, &shards[..]))
+    }
+
+    /// Forgets the relays that have not repeated their lists.
+    pub fn expire_relays(&mut self, now: Mono) {
+        self.relayed.retain(|_, (at, _)| now.since(*at) <= self.election_timeout);
+    }
+
     /// Sets the shards that this node serves, ascending.
     pub fn publish(&mut self, served: Vec<ShardId>) {
         if served != self.served {
@@ -126,11 +143,18 @@ impl Health {
             acknowledged: peer.and_then(|peer| Some(peer.served.as_ref()?.0)),
             unserved_children: Vec::new(),
             memory: MemoryState::default(),
+            relayed: Vec::new(),
         }
     }
 
     pub fn handle_report(&mut self, now: Mono, from: NodeId, report: peer::Health) {
-        let peer::Health { writable, founded, version, served, acknowledged, unserved_children, memory } = report;
+        let peer::Health { writable, founded, version, served, acknowledged, unserved_children, memory, relayed } =
+            report;
+        if relayed.is_empty() {
+            self.relayed.remove(&from);
+        } else {
+            self.relayed.insert(from, (now, relayed));
+        }
         self.set_memory(from, memory);
         let (before, listed_at) = self.peers.remove(&from).map_or((None, now), |peer| (peer.served, peer.listed_at));
         let listed_at = if before.as_ref().is_some_and(|(known, _)| *known == version) { listed_at } else { now };
@@ -144,6 +168,7 @@ impl Health {
     /// `node` has restarted, or left the cluster.
     pub fn forget(&mut self, node: NodeId) {
         self.peers.remove(&node);
+        self.relayed.remove(&node);
         self.memory.remove(&node);
     }
 

@@ -19,21 +19,23 @@ pub(crate) struct Service<'a> {
     pub now: Mono,
     pub cluster: &'a Cluster,
     pub replicas: &'a Replicas,
-    /// Whether this node's disk takes writes.
+    /// Whether this node's disk is sound.
     pub is_writable: bool,
 }
 
 impl Service<'_> {
     /// The shards of `map` that are not served.
     pub fn unserved(self, map: &ShardMap) -> Vec<ShardId> {
-        let reported: BTreeSet<ShardId> = self.reports().flat_map(|(_, served)| served).copied().collect();
+        let reports = self.reports().chain(self.cluster.health.relays());
+        let reported: BTreeSet<ShardId> = reports.flat_map(|(_, served)| served).copied().collect();
         let is_unserved = |row: &&ShardInfo| !reported.contains(&row.shard) && !self.knows_served(row);
         map.shards().iter().filter(is_unserved).map(|row| row.shard).collect()
     }
 
     /// Whether no shard of `map` is served. This is fast while most are.
     pub fn is_nothing_served(self, map: &ShardMap) -> bool {
-        self.reports().all(|(_, served)| served.is_empty()) && !map.shards().iter().any(|row| self.knows_served(row))
+        self.reports().chain(self.cluster.health.relays()).all(|(_, served)| served.is_empty())
+            && !map.shards().iter().any(|row| self.knows_served(row))
     }
 
     /// The leader of the replica's shard, if that leader serves it.
@@ -98,6 +100,21 @@ impl Cluster {
             && self.detector.reachable().contains(&peer)
     }
 
+    /// The peers that reach the serving leader of `shard`, if this node does not.
+    pub fn relays(&self, shard: ShardId) -> impl Iterator<Item = NodeId> {
+        self.health.relays().filter(move |(_, shards)| shards.binary_search(&shard).is_ok()).map(|(node, _)| node)
+    }
+
+    /// The shards that are served beyond a cut link.
+    pub fn relayed_shards(&self) -> BTreeSet<ShardId> {
+        self.health.relays().flat_map(|(_, shards)| shards).copied().collect()
+    }
+
+    /// Whether `node` has not reported a stalled or a full disk.
+    pub fn has_sound_disk(&self, node: NodeId) -> bool {
+        self.health.is_writable(node)
+    }
+
     /// The voter that has last reported serving the shard. A far leader that has died is still reachable when its successor reports.
     pub fn latest_server(&self, info: &ShardInfo) -> Option<NodeId> {
         let servers = info.voters.iter().copied().filter(|voter| self.reports_serving(*voter, info.shard));
@@ -127,6 +144,7 @@ impl Cluster {
         is_writable: bool,
         outbox: &mut Outbox,
     ) {
+        self.health.expire_relays(now);
         if self.health.is_due(now, replicas.len()) {
             let led = || replicas.among(leads);
             self.health
@@ -148,6 +166,9 @@ impl Cluster {
                 if self.upgrade.reads(peer) >= FeatureLevel::FIFTH {
                     report.memory = self.health.memory().get(&self.me).copied().unwrap_or_default();
                 }
+                if self.detector.is_close(peer) && self.is_reachable(now, peer) && self.forwards_with(peer) {
+                    report.relayed = self.served_beyond(peer);
+                }
                 // A node with a rolled-back disk never announces its boot.
                 if !self.rollback.is_boot_stored(peer) && self.upgrade.reads(peer) >= FeatureLevel::FIFTH {
                     report.unserved_children = Service { now, cluster: self, replicas, is_writable }.unserved(map);
@@ -156,6 +177,18 @@ impl Cluster {
                 outbox.send(peer, PeerMessage::Health(Box::new(report)));
             }
         }
+    }
+
+    /// Whether the programs of this node and of `peer` both know forwarding.
+    pub fn forwards_with(&self, peer: NodeId) -> bool {
+        self.upgrade.reads(peer).min(self.upgrade.own_reads()) >= FeatureLevel::SEVENTH
+    }
+
+    /// The shards to whose leaders this node could forward, and that `peer` does not reach; ascending.
+    fn served_beyond(&self, peer: NodeId) -> Vec<ShardId> {
+        let leaders = self.detector.unreached_by(peer).filter(|leader| self.forwards_with(*leader));
+        let shards: BTreeSet<&ShardId> = leaders.filter_map(|leader| self.health.served_by(leader)).flatten().collect();
+        shards.into_iter().copied().collect()
     }
 }
 

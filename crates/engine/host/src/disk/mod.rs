@@ -29,6 +29,7 @@ use placement::ShardId;
 use retention::Retention;
 use shard::Replica;
 use shard::game::LazyPage;
+use wire::DiskState;
 use wire::memory::MemoryPressure;
 use wire::peer::PeerMessage;
 use writes::Writes;
@@ -69,9 +70,25 @@ impl Disk {
         &self.memory
     }
 
-    /// Whether the disk is neither full nor stuck.
+    /// Whether the disk is neither full nor stuck. Such a node may campaign even if its disk is slow, since all others may be slow too.
     pub fn is_writable(&self, now: Mono) -> bool {
         !self.writes.is_full() && !self.writes.is_stuck(now)
+    }
+
+    /// Whether the node's votes can be relied on. Peers, the controller and operators all get this judgement.
+    pub fn state(&self, now: Mono) -> DiskState {
+        if self.writes.is_full() {
+            DiskState::Full
+        } else if self.writes.is_stalled(now) {
+            DiskState::Stalled
+        } else {
+            DiskState::Sound
+        }
+    }
+
+    /// Whether the disk is both behind and stuck, so that waiting for it would silence the node for an unknown time.
+    pub fn is_hung(&self, now: Mono) -> bool {
+        self.writes.is_behind() && self.writes.is_stuck(now)
     }
 
     /// A write that takes longer marks the disk as stuck.

@@ -1,5 +1,7 @@
 //! Group commit: one log write per turn for all replicas, and the messages that must not be sent before it is durable.
 //!
+//! The writes also show whether the disk works. An idle node makes an empty write now and then for that purpose.
+//!
 //! Invariants: writes become durable in the order of their ids; a message that waits for a write leaves only after it.
 
 use crate::clock::{Micros, Mono};
@@ -13,6 +15,8 @@ use wire::peer::PeerMessage;
 
 /// With this many writes in flight the disk is behind, and nothing is proposed until it has caught up.
 const MAX_WRITES: usize = 64;
+/// An idle disk is tested this often.
+const IDLE_TEST_INTERVAL: Micros = Micros::from_secs(5);
 
 /// Each replica's last token in a write.
 type Tokens = BTreeMap<ShardId, Token>;
@@ -45,12 +49,27 @@ pub(crate) struct Writes {
     /// The id of the next write.
     next: u64,
     full: bool,
+    /// The latest write that has timed out.
+    timed_out: Option<u64>,
+    /// When a turn last ended with a write in flight.
+    busy_at: Option<Mono>,
 }
 
 impl Writes {
     pub fn new(timeout: Micros) -> Self {
         let (in_flight, records, tokens, held) = Default::default();
-        Self { timeout, in_flight, records, tokens, held, deadline: None, next: 1, full: false }
+        Self {
+            timeout,
+            in_flight,
+            records,
+            tokens,
+            held,
+            deadline: None,
+            next: 1,
+            full: false,
+            timed_out: None,
+            busy_at: None,
+        }
     }
 
     pub fn set_timeout(&mut self, timeout: Micros) {
@@ -93,30 +112,46 @@ impl Writes {
 
     /// Ends the turn and returns the write that is due. Without records, the held messages wait for the last write in flight, if any.
     pub fn close(&mut self, now: Mono, outbox: &mut Outbox) -> Option<Write> {
+        if let Some(late) = self.in_flight.iter().rfind(|writing| now >= writing.since.plus(self.timeout)) {
+            self.timed_out = Some(late.id);
+        }
+        if !self.in_flight.is_empty() || self.busy_at.is_none() {
+            self.busy_at = Some(now);
+        }
+
         let latest = now.plus(Micros::from_ms(pacing::LAZY_WRITE_MS));
         if !self.records.is_empty() && now < *self.deadline.get_or_insert(latest) {
             return None;
         }
 
         self.deadline = None;
-        let held = std::mem::take(&mut self.held);
         if self.records.is_empty() {
+            let held = self.held.drain(..);
             match self.in_flight.back_mut() {
-                Some(writing) => held.into_iter().for_each(|message| writing.hold(message)),
-                None => held.into_iter().for_each(|(to, message)| outbox.send(to, message)),
+                Some(writing) => held.for_each(|message| writing.hold(message)),
+                None => held.for_each(|(to, message)| outbox.send(to, message)),
             }
-            return None;
+            if !self.is_test_due(now) {
+                return None;
+            }
         }
         let id = self.next;
         self.next += 1;
+        self.busy_at = Some(now);
         self.in_flight.push_back(InFlight {
             id,
             since: now,
             tokens: std::mem::take(&mut self.tokens),
-            held,
+            held: std::mem::take(&mut self.held),
             acks: None,
         });
         Some(Write { id, records: std::mem::take(&mut self.records) })
+    }
+
+    /// A stalled disk is tested sooner, so that its recovery is noticed. The pause leaves room for an election's writes.
+    fn is_test_due(&self, now: Mono) -> bool {
+        let pause = if self.is_stalled(now) { self.timeout } else { IDLE_TEST_INTERVAL };
+        !self.full && self.busy_at.is_some_and(|at| now.since(at) >= pause)
     }
 
     /// Takes the tokens and the held messages of the oldest write up to `id`, which is durable.
@@ -141,6 +176,11 @@ impl Writes {
     /// Whether the oldest write has timed out. The node should then give up its leaderships.
     pub fn is_stuck(&self, now: Mono) -> bool {
         self.stuck_at().is_some_and(|at| now >= at)
+    }
+
+    /// Whether the disk is stuck, or the last write that it finished had timed out. A disk that is slow is stuck only part of the time.
+    pub fn is_stalled(&self, now: Mono) -> bool {
+        self.is_stuck(now) || self.timed_out.is_some_and(|late| late + 1 >= self.ids().start)
     }
 
     /// When the disk will count as stuck.
@@ -198,6 +238,22 @@ fn ack_kind(message: &PeerMessage) -> Option<AckKind> {
 mod tests {
     use super::*;
     use paxos::{Ballot, Slot};
+
+    #[test]
+    fn idle_disk_with_slow_syncs_stays_stalled_until_a_test_write_is_in_time() {
+        let (mut writes, mut outbox) = (Writes::new(Micros::from_secs(1)), Outbox::default());
+        let at = |seconds| Mono(0).plus(Micros::from_secs(seconds));
+        let mut close = |writes: &mut Writes, seconds| writes.close(at(seconds), &mut outbox).map(|write| write.id);
+
+        assert_eq!([0, 4, 5, 9].map(|seconds| close(&mut writes, seconds)), [None, None, Some(1), None]);
+        writes.finish(1);
+        assert!(writes.is_stalled(at(9)) && !writes.is_stuck(at(9)));
+
+        assert_eq!(close(&mut writes, 10), Some(2));
+        assert!(writes.is_stalled(at(10)));
+        writes.finish(2);
+        assert!(!writes.is_stalled(at(10)));
+    }
 
     #[test]
     fn a_newer_ack_replaces_only_the_older_ack_of_its_shard_and_peer() {

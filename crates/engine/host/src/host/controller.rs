@@ -5,9 +5,9 @@ use crate::clock::{Mono, Now};
 use crate::controller::{Action, large_journals, led_directory, standby_report, status_report};
 use paxos::NodeId;
 use primitives::FeatureLevel;
-use wire::Roster;
 use wire::peer::{BalancingReport, PeerMessage, StatusReport};
 use wire::splits::ProfileMessage;
+use wire::{DiskState, Roster};
 
 impl Host {
     /// Polls all nodes for their status, if this node runs the controller and a poll is due.
@@ -16,8 +16,9 @@ impl Host {
         if !self.controller.is_poll_due(now.mono, state.directory().is_busy()) {
             return;
         }
-        let reachable = self.cluster.peers().iter().copied().filter(|peer| self.cluster.is_reachable(now.mono, *peer));
-        if self.controller.begin_poll(now.mono, reachable) {
+        let will_answer =
+            |peer: &NodeId| self.cluster.is_reachable(now.mono, *peer) && self.cluster.has_sound_disk(*peer);
+        if self.controller.begin_poll(now.mono, self.cluster.peers().iter().copied().filter(will_answer)) {
             self.step_controller(now);
         }
         for &peer in self.cluster.peers() {
@@ -27,8 +28,12 @@ impl Host {
         self.handle_status_report(now, self.cluster.me(), own);
     }
 
+    /// A node that cannot vote for lack of a sound disk stays silent. So it counts as down, and is replaced if that lasts.
     pub(super) fn answer_status_poll(&mut self, now: Mono, from: NodeId) {
         self.cluster.note_polled(now, from);
+        if self.disk_state(now) != DiskState::Sound {
+            return;
+        }
         let report = if self.cluster.rollback().may_vote() {
             self.status_report(now, self.cluster.upgrade().reads(from))
         } else {

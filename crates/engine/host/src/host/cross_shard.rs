@@ -11,7 +11,7 @@ use shard::{Destination, Outgoing, Replica, ShardMessage};
 impl Host {
     pub(super) fn route(&mut self, now: Mono, (destination, message): Outgoing) {
         let (node, shard) = match destination {
-            Destination::Bucket(bucket) => self.leader_of(bucket),
+            Destination::Bucket(bucket) => self.next_hop_to(now, bucket),
             Destination::Replica(address) => address,
         };
         if node == self.cluster.me() {
@@ -48,13 +48,21 @@ impl Host {
         scattered(self.schedule.rounds())
     }
 
-    /// The leader of the shard that holds `bucket`, as far as this node knows.
-    fn leader_of(&self, bucket: Bucket) -> (NodeId, ShardId) {
-        let info = self.routing.map().shard_of(bucket);
+    /// The leader of the shard that holds `bucket`, as far as this node knows. If the link to it is cut or flaps, a voter that reaches it.
+    fn next_hop_to(&self, now: Mono, bucket: Bucket) -> (NodeId, ShardId) {
+        let (info, detector) = (self.routing.map().shard_of(bucket), self.cluster.detector());
         let followed = self.replicas.get(info.shard).and_then(Replica::leader);
-        let reported = || self.cluster.latest_server(info);
+        let leader = followed.or_else(|| self.cluster.latest_server(info));
+
+        let is_detour = |voter: &NodeId| {
+            let reaches_leader = leader.is_some_and(|leader| detector.peer_reaches(*voter, leader));
+            detector.is_steady(now, *voter)
+                && (reaches_leader || self.cluster.relays(info.shard).any(|relay| relay == *voter))
+        };
+        let direct = leader.filter(|leader| detector.is_steady(now, *leader));
+        let detour = || info.voters.iter().copied().find(is_detour);
         let guess = || info.voters[self.guess() % info.voters.len()];
-        (followed.or_else(reported).unwrap_or_else(guess), info.shard)
+        (direct.or_else(detour).or(leader).unwrap_or_else(guess), info.shard)
     }
 }
 

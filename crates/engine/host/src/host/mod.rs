@@ -3,6 +3,7 @@
 //! | module | input |
 //! |---|---|
 //! | `requests` | clients' requests |
+//! | `forwarding` | requests that pass between a relay and a leader |
 //! | `backup` | the requests of archivers, and of a recovery |
 //! | `peers` | connections and frames from other nodes |
 //! | `completions` | finished reads and writes of the disk |
@@ -21,6 +22,7 @@ mod cheers;
 mod completions;
 mod controller;
 mod cross_shard;
+mod forwarding;
 mod invariants;
 mod memory;
 mod peers;
@@ -35,8 +37,9 @@ pub use status::{NodeStatus, PeerStatus, ReplicaStatus};
 use crate::access::AccessCopy;
 use crate::batch_reads::BatchReads;
 use crate::cheers::Cheers;
-use crate::clients::Clients;
+use crate::clients::forwarding::Forwarding;
 use crate::clients::sampler::Sampler;
+use crate::clients::{Clients, Router};
 use crate::clock::Micros;
 use crate::clock::{Mono, Now, WorldClock};
 use crate::cluster::{Cluster, Service};
@@ -61,6 +64,7 @@ use primitives::FeatureLevel;
 use roster_check::RosterState;
 use shard::Replica;
 use std::collections::BTreeMap;
+use wire::DiskState;
 
 /// One node. The crate's documentation states the driver's contract.
 #[derive(Debug)]
@@ -81,6 +85,7 @@ pub struct Host {
     cluster: Cluster,
     leadership: Leadership,
     clients: Clients,
+    forwarding: Forwarding,
     sampler: Sampler,
     heat: Heat,
     estate_interval: Option<Micros>,
@@ -128,6 +133,7 @@ impl Host {
             routing: RoutingTable::new(config.map),
             access: AccessCopy::new(config.access),
             clients: Clients::new(config.report),
+            forwarding: Forwarding::new(config.random_seed),
             heat: Heat::default(),
             sweeper: Sweeper::default(),
             roster_state: RosterState::default(),
@@ -177,7 +183,17 @@ impl Host {
     }
 
     fn service(&self, now: Mono) -> Service<'_> {
-        Service { now, cluster: &self.cluster, replicas: &self.replicas, is_writable: self.disk.is_writable(now) }
+        Service {
+            now,
+            cluster: &self.cluster,
+            replicas: &self.replicas,
+            is_writable: self.disk_state(now) == DiskState::Sound,
+        }
+    }
+
+    fn router(&self, now: Mono) -> Router<'_> {
+        let (is_disk_full, is_disk_hung) = (self.is_disk_full(), self.disk.is_hung(now));
+        Router { service: self.service(now), map: self.routing.map(), is_disk_full, is_disk_hung }
     }
 
     /// Puts the default read levels into the map that clients get. Until the directory has a policy they come from this node's file, if

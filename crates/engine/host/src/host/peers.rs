@@ -38,8 +38,9 @@ impl Host {
             self.leadership.forget_grants_of(from);
         }
         self.handle_liveness(now.mono, &changes);
+        let drops_writes = self.drops_writes(now.mono);
         for message in messages {
-            if !self.is_disk_full() || Class::of(&message) != Class::Writing {
+            if !drops_writes || Class::of(&message) != Class::Writing {
                 self.handle_message(now, sender, message);
             }
         }
@@ -164,6 +165,7 @@ impl Host {
                 self.check_rollback(now);
                 self.cluster.rollback().announce_boot(from, &mut self.outbox);
             }
+            PeerMessage::Forward(message) => self.handle_forward_message(now, from, *message),
             PeerMessage::Cheer(message) => self.handle_cheer_message(now.mono, from, *message),
             PeerMessage::Access(message) => self.access.handle(from, message, outbox),
             PeerMessage::Services(counts) => self.merge_services(counts),

@@ -1,7 +1,7 @@
 //! Dispatches clients' requests: each is refused, answered from the node's own knowledge, or passed to a replica.
 
 use super::Host;
-use crate::clients::{Router, sampler};
+use crate::clients::sampler;
 use crate::clock::{Mono, Now};
 use crate::controller::{Reply, led_directory};
 use crate::heat::Weight;
@@ -9,16 +9,16 @@ use paxos::NodeId;
 use placement::{Layout, ShardId};
 use primitives::{Bucket, FeatureLevel, PlayerName};
 use shard::game::Game;
-use shard::{ConnId, Origin, Replica, UntrustedSource};
+use shard::{ConnId, Origin, Replica};
 use wire::audit::Sampled;
 use wire::client::FIRST_INTERNAL_ID;
+use wire::forwarding::ScopedClient;
 use wire::heat::HeatReport;
 use wire::history::{HistoryAnswer, HistoryFailure, HistoryReply};
 use wire::{
     Answer, AnswerBody, Envelope, LedHoldings, NodeFigures, NodeReport, Refusal, ReplicaReport, Request, RequestBody,
     ShardLocation, Welcome,
 };
-use wire::{ClientId, Ticket};
 
 /// A shard map with more rows than this is sent to clients as a layout, so that connecting costs the same in a large world.
 const MAX_WELCOME_ROWS: usize = 256;
@@ -50,15 +50,25 @@ impl Host {
 
     /// A request from a client.
     pub fn handle_request(&mut self, now: Now, conn: ConnId, request: Request) {
+        self.handle_scoped_request(now, conn, request, None);
+    }
+
+    /// A request from a client, with a `scope` if its player may have chosen its client id.
+    pub fn handle_scoped_request(&mut self, now: Now, conn: ConnId, mut request: Request, scope: Option<ScopedClient>) {
         let origin = Origin { conn, id: request.id };
+        if request.may_forward
+            && let Some(leader) = self.router(now.mono).leader_for(&request.body)
+        {
+            return self.forward(now.mono, origin, leader, request.body, scope);
+        }
+        if let Some(refusal) = scope.and_then(|scope| self.scope_client(now, &mut request.body, scope).err()) {
+            return self.clients.answer(origin, AnswerBody::Refused(refusal));
+        }
+
         if self.sampler.wants_read(now.mono) && request.id < FIRST_INTERNAL_ID {
             self.sample_read(now.mono, &request.body);
         }
-        let refusal = self.clients.admit(&request.body).err().or_else(|| {
-            let router =
-                Router { service: self.service(now.mono), map: self.routing.map(), is_disk_full: self.is_disk_full() };
-            router.refusal(&request.body)
-        });
+        let refusal = self.clients.admit(&request.body).err().or_else(|| self.router(now.mono).refusal(&request.body));
         if refusal.is_none()
             && let Some(weight) = self.heat.sample()
         {
@@ -69,27 +79,18 @@ impl Host {
         }
     }
 
-    /// A request whose player may have chosen its client id. `scoped` maps a ticket to an id that no other player can name.
-    pub fn handle_scoped_request(
-        &mut self,
-        now: Now,
-        conn: ConnId,
-        mut request: Request,
-        source: UntrustedSource,
-        scoped: fn(&Ticket) -> ClientId,
-    ) {
-        if let RequestBody::Write { shard, envelope } = &mut request.body
+    fn scope_client(&self, now: Now, body: &mut RequestBody, scope: ScopedClient) -> Result<(), Refusal> {
+        if let RequestBody::Write { shard, envelope } = body
             && let Some((replica, ticket)) = self.replicas.get(*shard).zip(envelope.ticket_mut())
         {
             // Such a leader cannot tell yet which id an earlier attempt has had.
-            let since = source.scoped_since();
+            let since = scope.source.scoped_since();
             if replica.takes_writes() && replica.state().level() < since && self.cluster_level() >= since {
-                let refusal = Refusal::Overloaded { retry_after_ms: 50 };
-                return self.clients.answer(Origin { conn, id: request.id }, AnswerBody::Refused(refusal));
+                return Err(Refusal::Overloaded { retry_after_ms: 50 });
             }
-            replica.state().scope_client(self.log_time(now), source, ticket, scoped(ticket));
+            replica.state().scope_client(self.log_time(now), scope.source, ticket, scope.client);
         }
-        self.handle_request(now, conn, request);
+        Ok(())
     }
 
     /// The clients' requests that wait at all replicas, and their watches.
@@ -179,7 +180,7 @@ impl Host {
             }
             RequestBody::Vitals(_) => return Some(AnswerBody::Vitals(Box::new(self.vitals(now)))),
             RequestBody::Homes => return Some(AnswerBody::Homes(Box::new(self.cluster.homes_report()))),
-            RequestBody::Node => return Some(AnswerBody::Node(Box::new(self.node_report()))),
+            RequestBody::Node => return Some(AnswerBody::Node(Box::new(self.node_report(now.mono)))),
             RequestBody::Shards => return Some(AnswerBody::Shards(self.replica_reports(now.mono))),
             RequestBody::Checksums => {
                 return Some(AnswerBody::Checksums(self.cluster.checksums().report(&self.replicas)));
@@ -224,11 +225,12 @@ impl Host {
         self.batch_reads.close(conn);
     }
 
-    fn node_report(&self) -> NodeReport {
+    fn node_report(&self, now: Mono) -> NodeReport {
         NodeReport {
             leads: u32::try_from(self.leads()).unwrap_or(u32::MAX),
             replicas: u32::try_from(self.replicas.len()).unwrap_or(u32::MAX),
-            hears: self.reachable().iter().copied().collect(),
+            hears: self.reachable().iter().copied().filter(|peer| self.hears_steadily(now, *peer)).collect(),
+            disk: self.disk_state(now),
             ..self.clients.about().clone()
         }
     }

@@ -12,7 +12,7 @@ use shard::Replica;
 use shard::game::Game;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::vitals::{Deployment, Vitals};
-use wire::{PeerRefusal, Receipt, UpgradeReport};
+use wire::{DiskState, PeerRefusal, Receipt, UpgradeReport};
 
 /// How long the greeting of clients waits for the founding to become certain.
 const FOUNDING_WAIT: Micros = Micros::from_secs(10);
@@ -30,7 +30,7 @@ pub struct NodeStatus {
     pub replicas: usize,
     /// How many of them lead.
     pub leads: usize,
-    /// How many of them have no leader that this node would follow.
+    /// How many of them have no leader that this node would follow, or reaches through a relay.
     pub leaderless: usize,
     /// How many of the leaderless ones lack a reachable quorum.
     pub without_quorum: usize,
@@ -54,6 +54,8 @@ pub struct NodeStatus {
     pub held_cheers: usize,
     /// The clients' subscriptions.
     pub streams: StreamStatus,
+    /// The requests forwarded to leaders since the start.
+    pub forwarded: u64,
     /// The reports and chunks that the replicas owe to the estate index.
     pub estate_reports: usize,
     /// What operators have changed or begun; nothing unless the node runs the controller.
@@ -93,7 +95,7 @@ pub struct NodeStatus {
 pub struct PeerStatus {
     /// The node's id.
     pub node: NodeId,
-    /// Whether it has answered recently.
+    /// Whether it has answered recently, over a link that does not flap.
     pub heard: bool,
     /// The round-trip time of its last answer.
     pub round_trip: Option<Micros>,
@@ -153,9 +155,13 @@ impl Host {
             && self.leadership.leads().iter().all(serves)
     }
 
-    /// How many of the node's shards have no leader that it would follow.
+    /// How many of the node's shards have no leader that it would follow, or that its clients reach through a relay.
     pub fn leaderless(&self) -> usize {
-        self.leadership.timers().waiting().count()
+        self.leaderless_shards().count()
+    }
+
+    fn leaderless_shards(&self) -> impl Iterator<Item = ShardId> {
+        self.leadership.timers().waiting().filter(|shard| self.cluster.relays(*shard).next().is_none())
     }
 
     /// How many of the leaderless shards lack a quorum of reachable voters whose votes count.
@@ -170,7 +176,7 @@ impl Host {
                     || !configuration.quorum.prepare_quorum_where(can_vote)
             })
         };
-        self.leadership.timers().waiting().filter(is_lost).count()
+        self.leaderless_shards().filter(is_lost).count()
     }
 
     /// How many shards the node leads.
@@ -198,6 +204,11 @@ impl Host {
         self.cluster.detector().reachable()
     }
 
+    /// Whether `peer` is reachable over a link that does not flap.
+    pub fn hears_steadily(&self, now: Mono, peer: NodeId) -> bool {
+        self.cluster.detector().is_steady(now, peer)
+    }
+
     /// The peers that are probed in every round.
     pub fn close_peers(&self) -> impl Iterator<Item = NodeId> {
         self.cluster.close_peers()
@@ -208,14 +219,19 @@ impl Host {
         self.disk.writes().records()
     }
 
-    /// Whether the disk is behind.
-    pub fn is_stalled(&self) -> bool {
-        self.disk.writes().is_behind()
+    /// Whether the driver should hand in no frames, so that their senders wait for the disk. That ends when the oldest write times out.
+    pub fn needs_backpressure(&self, now: Mono) -> bool {
+        self.disk.writes().is_behind() && !self.drops_writes(now)
     }
 
-    /// Whether a write has timed out. The node leads no shard until that write is durable.
-    pub fn is_disk_stuck(&self, now: Mono) -> bool {
-        self.disk.writes().is_stuck(now)
+    /// Whether the node drops the messages that would cause a write. It still answers probes, clients and operators.
+    pub(super) fn drops_writes(&self, now: Mono) -> bool {
+        self.is_disk_full() || self.disk.is_hung(now)
+    }
+
+    /// Whether the disk lets the node vote.
+    pub fn disk_state(&self, now: Mono) -> DiskState {
+        self.disk.state(now)
     }
 
     /// Whether the disk is full, as last reported by the driver.
@@ -428,7 +444,7 @@ impl Host {
 
     /// The node's view of the network and the placement, without the processes, which only the driver knows.
     pub fn deployment(&self, now: Mono) -> Deployment {
-        let unheard = self.cluster.peers().iter().copied().filter(|peer| !self.cluster.is_reachable(now, *peer));
+        let unheard = self.cluster.peers().iter().copied().filter(|peer| !self.hears_steadily(now, *peer));
         Deployment {
             region: self.cluster.location().region.clone(),
             zone: self.cluster.location().zone.clone(),
@@ -445,7 +461,7 @@ impl Host {
         let stands_by = |replica: &Replica| !replica.paxos().quorum().voters().contains(&self.cluster.me());
         let is_degraded = |replica: &Replica| {
             let mut others = replica.paxos().configuration().members().filter(|&member| member != self.cluster.me());
-            others.any(|member| !self.cluster.detector().is_reachable(now.mono, member))
+            others.any(|member| !self.cluster.is_reachable(now.mono, member) || !self.cluster.has_sound_disk(member))
                 || !self.cluster.stale_members(replica.paxos().configuration()).is_empty()
         };
         let standbys = self.replicas.iter().filter(|(_, replica)| stands_by(replica));
@@ -474,6 +490,7 @@ impl Host {
                 .sum(),
             held_cheers: self.held_cheers(),
             streams: self.clients.streams().status(),
+            forwarded: self.forwarding.forwarded(),
             estate_reports: self
                 .replicas
                 .iter()
@@ -509,7 +526,7 @@ impl Host {
         let led = self.leadership.leads().iter().filter_map(|shard| self.replicas.get(*shard));
         PeerStatus {
             node,
-            heard: self.cluster.detector().is_reachable(now.mono, node),
+            heard: self.hears_steadily(now.mono, node),
             round_trip: self.cluster.detector().round_trip(node),
             lag: led.filter_map(|replica| replica.paxos().lag(node)).max().unwrap_or(0),
             lease_grant: self

@@ -7,6 +7,7 @@ use paxos::NodeId;
 use paxos::replica::TransferError;
 use placement::ShardId;
 use primitives::FeatureLevel;
+use wire::DiskState;
 use wire::peer::PeerMessage;
 
 impl Host {
@@ -96,6 +97,9 @@ impl Host {
                 self.routing.announce_again(node, shard, replica.paxos().configuration());
             }
         }
+        if changes.view {
+            self.abandon_forwarded(now, &changes.restarted);
+        }
         self.elector(now).handle_changes(changes);
     }
 
@@ -133,7 +137,7 @@ impl Host {
             leadership.leads(),
             replicas,
             routing.map(),
-            disk.is_writable(now.mono),
+            disk.state(now.mono) == DiskState::Sound,
             outbox,
         );
         disk.expire_retention(now.mono, replicas);
@@ -149,6 +153,11 @@ impl Host {
             self.retry(now.mono, shard);
         }
         self.retry_cheers(now.mono);
+        self.forwarding.begin_round();
+        self.abandon_forwarded(now.mono, &[]);
+        if self.disk_state(now.mono) == DiskState::Sound {
+            self.poll_relays();
+        }
         self.poll_status(now);
     }
 

@@ -119,6 +119,7 @@ impl Host {
     fn emit_network_effects(&mut self, now: Mono) {
         // A hedge that is due releases a deferred Accept into this turn's frames.
         self.replication.finish_turn(now, &self.period, &self.replicas, &mut self.outbox);
+        self.answer_relays(now);
         self.outbox.emit(Effect::SendAnswers);
         self.emit_frames();
     }

@@ -46,7 +46,10 @@ impl Membership {
         }
         let stale = cluster.stale_members(paxos.configuration());
         let can_vote = |node| {
-            cluster.is_reachable(now.mono, node) && cluster.rollback().is_boot_stored(node) && !stale.contains(&node)
+            cluster.is_reachable(now.mono, node)
+                && cluster.has_sound_disk(node)
+                && cluster.rollback().is_boot_stored(node)
+                && !stale.contains(&node)
         };
         let is_by_hand = origin.is_some() && is_placement(&change, paxos.configuration());
         let deadline = cx.leadership.handover_deadline(now.mono);

@@ -126,6 +126,13 @@ impl Replica {
         }
     }
 
+    /// Asks `member` for whatever is chosen by now. A replica that cannot hear its leader learns of new slots only in this way.
+    pub fn poll_member(&mut self, member: NodeId) {
+        if self.catchup.is_none() && !self.is_leader() && self.configuration.contains(member) {
+            self.ask(member);
+        }
+    }
+
     fn ask(&mut self, node: NodeId) {
         self.send(node, Message::Fetch { after: self.chosen });
     }

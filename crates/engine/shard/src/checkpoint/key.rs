@@ -1,9 +1,9 @@
 //! The keys of the engine's own pages. The game's keys begin with lower bytes.
 
 use super::RestoreError;
-use crate::untrusted_source::UntrustedSource;
 use primitives::part::KeySpace;
 use wire::ClientId;
+use wire::UntrustedSource;
 
 const CLIENT_TAG: u8 = 0xC0;
 const FIRST_REQUESTS_TAG: u8 = 0xC1;

@@ -9,9 +9,9 @@
 
 use super::{RETENTION_MS, RequestTable};
 use crate::checkpoint::{EngineKey, EnginePages, RestoreError};
-use crate::untrusted_source::UntrustedSource;
 use primitives::part::{Cut, PageWriter, Part, Size};
 use primitives::{FeatureLevel, Millis};
+use wire::UntrustedSource;
 use wire::{ClientId, Ticket, codec};
 
 #[derive(Clone, Copy, Debug, Default)]

@@ -141,6 +141,11 @@ impl Replica {
         self.paxos.remind(node);
     }
 
+    /// Asks `member` for the slots that the leader cannot send here.
+    pub fn poll_member(&mut self, member: NodeId) {
+        self.paxos.poll_member(member);
+    }
+
     /// Notes that `node` has restarted and leads nothing; returns whether this replica followed it.
     pub fn forget_leader(&mut self, node: NodeId) -> bool {
         self.paxos.forget_leader(node)

@@ -29,7 +29,6 @@ use crate::exactly_once::{ClientScopes, RequestTable, Verdict};
 use crate::game::{Event, Game, Input, LazyPage, Outcome, Output, ShardSlot};
 use crate::log::{Batch, Genesis, Item};
 use crate::refusals::{MOVED, OVERLOADED};
-use crate::untrusted_source::UntrustedSource;
 use directory::StoredDirectory;
 use paxos::{Configuration, Slot};
 use placement::{JobId, ShardId};
@@ -37,6 +36,7 @@ use primitives::part::{Part, Size};
 use primitives::{Bucket, FeatureLevel, Millis};
 use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use wire::UntrustedSource;
 use wire::{ClientId, Ticket};
 use wire::{Directory, Order, OrderError, Refusal};
 

@@ -25,7 +25,7 @@ pub struct NodeReport {
     pub leads: u32,
     /// The number of replicas it holds.
     pub replicas: u32,
-    /// The other nodes it hears from.
+    /// The other nodes it hears from, except those whose link keeps failing.
     pub hears: Vec<NodeId>,
     /// Its counters and measurements.
     pub figures: NodeFigures,
@@ -38,11 +38,51 @@ pub struct NodeReport {
     /// How often it has started on its disk; 0 before version 0.6.0.
     #[serde(default)]
     pub boot: u64,
+    /// Its disk; always sound before version 0.7.0.
+    #[serde(default)]
+    pub disk: DiskState,
 }
 
 primitives::serialize_trailing!(NodeReport as "NodeReport" {
-    node, region, pid, quic, http, data, version, leads, replicas, hears, figures; zone, machine, boot
+    node, region, pid, quic, http, data, version, leads, replicas, hears, figures; zone, machine, boot, disk
 });
+
+impl NodeReport {
+    /// A report that says nothing but the node's id.
+    pub fn blank(node: NodeId) -> Self {
+        let (region, quic, http, data, version, zone, machine) = Default::default();
+        let (pid, leads, replicas, hears, figures, boot, disk) = Default::default();
+        Self {
+            node,
+            region,
+            pid,
+            quic,
+            http,
+            data,
+            version,
+            leads,
+            replicas,
+            hears,
+            figures,
+            zone,
+            machine,
+            boot,
+            disk,
+        }
+    }
+}
+
+/// Whether a node's disk lets it vote.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum DiskState {
+    /// Its latest write became durable in time.
+    #[default]
+    Sound,
+    /// A write has timed out, and no later one has been durable in time.
+    Stalled,
+    /// It has no space.
+    Full,
+}
 
 /// What a node counts and measures. Counters start at zero when the node starts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -81,6 +81,6 @@ fn named_requests_survive_a_round_trip() {
         RequestBody::Stream(Box::default()),
     ];
 
-    let requests = bodies.map(|body| Request { id: 1, body });
+    let requests = bodies.map(|body| Request::new(1, body));
     assert_eq!(Request::decode_list(&encode_named(&requests)).unwrap(), requests);
 }

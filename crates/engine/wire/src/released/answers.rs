@@ -3,7 +3,7 @@
 use crate::history::{HistoryAnswer, HistoryFailure, HistoryQuery, HistoryReply};
 use crate::records::RecordReply;
 use crate::splits::SplitState;
-use crate::{Answer, AnswerBody, CheerCounts, DirectoryAnswer, PlacementReport, Refusal, Reply};
+use crate::{Answer, AnswerBody, CheerCounts, DirectoryAnswer, DiskState, PlacementReport, Refusal, Reply};
 use placement::directory::{Move, Reason};
 use placement::splits::Load;
 use world::{EventKind, FeatureLevel, Outcome, Rejection};
@@ -49,7 +49,10 @@ impl Answer {
                 AnswerBody::Read { reply: Reply::Record(Box::new(adapt_record(*record, level))), receipt }
             }
             AnswerBody::Node(mut report) => {
-                report.boot = 0;
+                report.disk = DiskState::Sound;
+                if level < FeatureLevel::SIXTH {
+                    report.boot = 0;
+                }
                 if level < FeatureLevel::FIFTH {
                     report.machine.clear();
                 }

@@ -6,8 +6,9 @@ use crate::driver::{Call, Operation};
 use crate::error::Error;
 use crate::player::mismatched_answer;
 use crate::profile::NodeEntry;
-use crate::status::{self, NodeState, NodeStatus, Shards};
+use crate::status::{self, NodeState, NodeStatus};
 use crate::trace::Wait;
+use client_proto::Shards;
 use client_proto::Success;
 use paxos::NodeId;
 use placement::ShardId;
@@ -83,7 +84,7 @@ impl Client {
             };
             (entry.id, replicas)
         });
-        Ok(status::merge(reports.collect()))
+        Ok(Shards::merge(reports.collect()))
     }
 
     /// The checksums of each node's replicas, to be compared with each other, or why a node did not answer. See

@@ -1,17 +1,18 @@
 //! Operators' calls about stored settings, pins and heat, and the check that precedes a stop.
 
 use super::Client;
+use crate::driver::Operation;
 use crate::error::Error;
 use crate::player::mismatched_answer;
-use crate::stop_check::StopCheck;
+use client_proto::{StopCheck, Success};
 use paxos::NodeId;
-use placement::{SettingChanges, StoredSettings};
+use placement::{Impairments, SettingChanges, StoredSettings};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use wire::controls::{ControlAsk, Controls};
 use wire::heat::HeatReport;
 use wire::vitals::VitalsAsk;
-use wire::{AnswerBody, DirectoryAnswer, DirectoryAsk, RequestBody};
+use wire::{AnswerBody, DirectoryAnswer, DirectoryAsk, NodeReport, RequestBody};
 
 /// A change of settings is validated again after each concurrent one, at most this often.
 const MAX_SETTINGS_CONFLICTS: usize = 32;
@@ -79,11 +80,26 @@ impl Client {
                 return Err(Error::Invalid { reason: format!("the cluster has no node {node}") });
             }
             // The replicas' reports come last, because the controller misses a node only after seconds.
-            check = StopCheck::new(nodes.clone(), &cluster, &earlier, &self.shards().await?);
+            let (reports, shards) = tokio::try_join!(self.node_reports(), self.shards())?;
+            check = StopCheck::new(nodes.clone(), &cluster, &reports, &earlier, &shards);
             if check.obstacle.is_none() {
                 break;
             }
         }
         Ok(check)
+    }
+
+    /// The cut links and the void votes among the nodes that answer.
+    #[doc(hidden)]
+    pub async fn impairments(&self) -> Result<Impairments, Error> {
+        let (reports, shards) = tokio::try_join!(self.node_reports(), self.shards())?;
+        Ok(client_proto::impairments(&reports, &shards))
+    }
+
+    async fn node_reports(&self) -> Result<BTreeMap<NodeId, NodeReport>, Error> {
+        let answers = self.ask_all(Operation::Node).await?.into_iter().map(|(_, answer)| answer);
+        Ok(answers
+            .filter_map(|it| if let Ok(Success::Node(report)) = it { Some((report.node, *report)) } else { None })
+            .collect())
     }
 }

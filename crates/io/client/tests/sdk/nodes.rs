@@ -381,22 +381,7 @@ fn replica(info: &placement::ShardInfo) -> ReplicaReport {
 }
 
 fn node_report(node: NodeId) -> NodeReport {
-    NodeReport {
-        node,
-        boot: 0,
-        region: "local".into(),
-        zone: String::new(),
-        machine: String::new(),
-        pid: 1,
-        quic: String::new(),
-        http: String::new(),
-        data: String::new(),
-        version: "test".into(),
-        leads: 0,
-        replicas: 8,
-        hears: Vec::new(),
-        figures: wire::NodeFigures::default(),
-    }
+    NodeReport { region: "local".into(), pid: 1, version: "test".into(), replicas: 8, ..NodeReport::blank(node) }
 }
 
 fn view(field: FieldId, owner: Option<PlayerName>) -> FieldView {

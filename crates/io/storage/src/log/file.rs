@@ -271,7 +271,7 @@ impl Log for FileLog {
             return Err(LogError::TooLarge { shard: large.shard, bytes: record::bound(&large.record), max });
         }
         let mut rest = records;
-        while !rest.is_empty() {
+        loop {
             let mut bytes = 0;
             let fits = |record: &&LogRecord| {
                 bytes += record::bound(&record.record);
@@ -282,8 +282,10 @@ impl Log for FileLog {
             let bytes = turn.iter().map(|record| record::bound(&record.record)).sum();
             self.push_frame(bytes, false, |buffer, begin| encode_turn(buffer, begin, turn))?;
             self.stats.records += turn.len() as u64;
+            if rest.is_empty() {
+                return Ok(());
+            }
         }
-        Ok(())
     }
 
     fn sync(&mut self) -> Result<(), LogError> {

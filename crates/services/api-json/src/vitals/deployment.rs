@@ -55,7 +55,7 @@ impl Views<'_> {
                 self.side(one),
                 self.side(other)
             ),
-            advice: "repair the network; see \"A partition\" in docs/runbook.md".to_owned(),
+            advice: "repair the link that is cut or keeps failing; see \"A partition\" in docs/runbook.md".to_owned(),
         };
         cuts.into_iter().take(MAX_NAMED).map(warning).collect()
     }
@@ -121,6 +121,11 @@ impl Views<'_> {
                 ProcessFault::RestartPending => (format!("edited keys are not in force on {about}"), SETTINGS),
                 ProcessFault::SettingsUnusable => (format!("stored settings cannot be used on {about}"), SETTINGS),
                 ProcessFault::SettingsOverridden => (format!("stored settings are overridden on {about}"), SETTINGS),
+                ProcessFault::DiskStalled => (format!("the disk of {about} is stalled"), "A slow disk"),
+                ProcessFault::DiskFull => (format!("the disk of {about} is full"), "The disk is full"),
+                ProcessFault::CutOff => {
+                    (format!("a link that is cut or keeps failing separates {about}"), "A partition")
+                }
                 ProcessFault::RetentionDelayed => {
                     ("the history's database keeps expired events".to_owned(), "Retention is delayed")
                 }

@@ -28,7 +28,7 @@ impl Door {
 
     fn ask(&self, subject: Subject, body: RequestBody) -> Result<RequestBody, String> {
         let token = self.gate.verify(self.token(subject).as_bytes(), NOW).expect("a valid token");
-        let mut request = Request { id: 1, body };
+        let mut request = Request::new(1, body);
         authorize(&self.gate, &token, &mut request, NOW).map(|()| request.body)
     }
 

@@ -3,7 +3,7 @@
 use super::{Node, audit_log};
 use crate::authorization::delay_deletion;
 use crate::backpressure;
-use crate::client_ids::{IdSource, scoped_client};
+use crate::client_ids::IdSource;
 use crate::client_sessions::OVER_SHARE;
 use crate::client_sessions::{Received, greet};
 use crate::history_relay::Sender;
@@ -106,10 +106,8 @@ impl Node {
     /// Passes a request to the host.
     #[inline]
     pub(super) fn submit(&mut self, now: host::Now, conn: ConnId, ids: IdSource, request: Request) {
-        match ids.source_to_scope(&request.body) {
-            Some(source) => self.host.handle_scoped_request(now, conn, request, source, scoped_client),
-            None => self.host.handle_request(now, conn, request),
-        }
+        let scope = ids.scope(&request.body);
+        self.host.handle_scoped_request(now, conn, request, scope);
     }
 
     pub(super) fn close_displaced(&mut self) {
@@ -140,7 +138,7 @@ impl Node {
 
     /// Removes the requests about keys and for tokens, which the host does not have, and answers them or has the gateway do so.
     fn answer_about_keys(&mut self, conn: ConnId, requests: &mut Vec<Request>) {
-        for Request { id, body } in
+        for Request { id, body, .. } in
             requests.extract_if(.., |request| matches!(request.body, RequestBody::Keys | RequestBody::Token(_)))
         {
             match (body, self.clients.session(conn)) {
@@ -160,7 +158,9 @@ impl Node {
 
     /// Removes the requests about the history, and passes them to the relay.
     fn relay_history(&mut self, now: host::Mono, conn: ConnId, requests: &mut Vec<Request>) {
-        for Request { id, body } in requests.extract_if(.., |request| matches!(request.body, RequestBody::History(_))) {
+        for Request { id, body, .. } in
+            requests.extract_if(.., |request| matches!(request.body, RequestBody::History(_)))
+        {
             let (RequestBody::History(ask), Some(session)) = (body, self.clients.session(conn)) else { continue };
             // Version 0.3.0 of the service sends no heartbeats.
             if matches!(*ask, HistoryAsk::Poll(_)) && self.clients.level(conn) < FeatureLevel::FOURTH {

@@ -7,6 +7,7 @@ use crate::log_thread::{LogDone, LogJob};
 use crate::page_thread::{PageDone, PageJob};
 use placement::Membership;
 use std::time::Duration;
+use wire::DiskState;
 
 /// The interval between attempts to free space on a full disk.
 const RECLAIM_INTERVAL: Duration = Duration::from_millis(200);
@@ -16,12 +17,6 @@ impl Node {
     pub(super) fn check_disk_space(&mut self, now: host::Now) -> Result<(), NodeError> {
         let full = !self.reserve.is_held();
         if full != self.host.is_disk_full() {
-            let data = self.data.path.display();
-            if full {
-                tracing::error!(%data, "the disk is full: this node decides nothing until there is space");
-            } else {
-                tracing::info!(%data, "there is space on the disk again");
-            }
             self.host.handle_disk_full(now, full);
         }
         if full && now.mono >= self.reclaim_at {
@@ -32,18 +27,20 @@ impl Node {
     }
 
     /// Tells the operator why the node resigns, and when the cause is gone.
-    pub(super) fn log_stuck_disk(&mut self, now: host::Now) {
-        let is_stuck = self.host.is_disk_stuck(now.mono);
-        if is_stuck == self.was_disk_stuck {
-            return;
-        }
-        self.was_disk_stuck = is_stuck;
-
+    pub(super) fn log_disk_state(&mut self, now: host::Now) {
+        let state = self.host.disk_state(now.mono);
+        let before = std::mem::replace(&mut self.disk_state, state);
         let data = self.data.path.display();
-        if is_stuck {
-            tracing::warn!(%data, "a write to the log has timed out: this node leads no shard until the disk catches up");
-        } else {
-            tracing::info!(%data, "the disk has caught up");
+        match state {
+            _ if state == before => {}
+            DiskState::Full => {
+                tracing::error!(%data, "the disk is full: this node decides nothing until there is space");
+            }
+            DiskState::Stalled => {
+                tracing::warn!(%data, "a write to the log has timed out: this node leads no shard until the disk catches up");
+            }
+            DiskState::Sound if before == DiskState::Full => tracing::info!(%data, "there is space on the disk again"),
+            DiskState::Sound => tracing::info!(%data, "the disk has caught up"),
         }
     }
 

@@ -13,7 +13,8 @@ const MAX_RECORDS: usize = 8_192;
 impl Node {
     /// Answers and removes the requests about gateways.
     pub(super) fn answer_gateways(&mut self, now: Mono, conn: ConnId, requests: &mut Vec<Request>) {
-        for Request { id, body } in requests.extract_if(.., |request| matches!(request.body, RequestBody::Gateways(_)))
+        for Request { id, body, .. } in
+            requests.extract_if(.., |request| matches!(request.body, RequestBody::Gateways(_)))
         {
             let RequestBody::Gateways(ask) = body else { continue };
             let answer = match *ask {
@@ -23,7 +24,7 @@ impl Node {
                     AnswerBody::Refused(Refusal::Overloaded { retry_after_ms: 100 })
                 }
                 GatewaysAsk::Heartbeat(heartbeat) => {
-                    let update = self.update_for(conn, &heartbeat);
+                    let update = self.update_for(now, conn, &heartbeat);
                     self.gateways.record(now, heartbeat.report);
                     AnswerBody::Gateways(Box::new(GatewaysAnswer::Update(update)))
                 }
@@ -32,7 +33,7 @@ impl Node {
         }
     }
 
-    fn update_for(&self, conn: ConnId, heartbeat: &GatewayHeartbeat) -> GatewayUpdate {
+    fn update_for(&self, now: Mono, conn: ConnId, heartbeat: &GatewayHeartbeat) -> GatewayUpdate {
         let (access, roster) = (self.host.access(), self.host.roster());
         let version = RosterVersion { recoveries: roster.record.recoveries, version: roster.version };
         let excerpt = || RosterExcerpt {
@@ -47,6 +48,7 @@ impl Node {
             roster: (heartbeat.roster != Some(version)).then(excerpt),
             level: self.host.cluster_level(),
             is_saturated: self.load.is_saturated() && self.clients.level(conn) >= FeatureLevel::FIFTH,
+            is_outage: self.host.is_nothing_served(now) && self.clients.level(conn) >= FeatureLevel::SEVENTH,
         }
     }
 }

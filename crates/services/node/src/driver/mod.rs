@@ -146,8 +146,10 @@ pub struct Node {
     readiness_at: Mono,
     sweep_at: Mono,
     reclaim_at: Mono,
-    /// Whether the disk was stuck in the last turn.
-    was_disk_stuck: bool,
+    /// The state of the disk in the last turn.
+    disk_state: wire::DiskState,
+    /// Whether the last turn has asked for backpressure.
+    is_disk_behind: bool,
     /// Requests for the metrics.
     scrapes: mpsc::Receiver<Scrape>,
 }
@@ -231,9 +233,8 @@ impl Node {
         stop: std::pin::Pin<&mut impl Future<Output = ()>>,
     ) -> Result<bool, NodeError> {
         let tick = self.next_tick();
-        // While the disk is stalled, take no events: QUIC's flow control then applies backpressure to the senders.
-        let stalled = self.host.is_stalled() && !self.host.is_disk_full();
-        let accepts_events = !stalled && !self.metadata.is_level_raise_pending(self.host.cluster_level());
+        // While the disk is behind, take no events: QUIC's flow control then applies backpressure to the senders.
+        let accepts_events = !self.is_disk_behind && !self.metadata.is_level_raise_pending(self.host.cluster_level());
         tokio::select! {
             done = self.log_done.recv() => self.log_done(done.ok_or(NodeError::Thread("log"))?)?,
             done = self.page_done.recv() => self.page_done(done.ok_or(NodeError::Thread("checkpoint"))?)?,
@@ -265,7 +266,7 @@ impl Node {
         }
         let now = clock::now();
         self.check_disk_space(now)?;
-        self.log_stuck_disk(now);
+        self.log_disk_state(now);
         for event in events.drain(..) {
             self.event(now, event);
         }
@@ -279,7 +280,8 @@ impl Node {
         let effects = self.host.finish_turn(now);
         let took = clock::now().mono.since(now.mono);
         self.telemetry.turn(Duration::from_micros(took.0));
-        self.load.note_turn(took, self.host.is_stalled(), self.host.pending_requests());
+        self.is_disk_behind = self.host.needs_backpressure(now.mono);
+        self.load.note_turn(took, self.is_disk_behind, self.host.pending_requests());
         self.tap.set_level(self.host.cluster_level());
         self.carry_out(effects)?;
         if self.awaits_settings {

@@ -8,7 +8,7 @@ use shard::{ConnId, MS};
 use transport::PeerStatus;
 use wire::processes::{ProcessFault, ProcessKind, ProcessState};
 use wire::vitals::{Deployment, Service, Vitals, VitalsAsk};
-use wire::{Answer, AnswerBody, Refusal, Request, RequestBody};
+use wire::{Answer, AnswerBody, DiskState, Refusal, Request, RequestBody};
 use world::FeatureLevel;
 
 /// Clients are told the time again once their extrapolation is off by more than this.
@@ -28,11 +28,17 @@ impl Node {
 
     pub(super) fn vitals_with_deployment(&self, now: Now) -> Vitals {
         let game_server = self.tap.game_server_failure().map(|why| (ProcessFault::GameServer, why.to_owned()));
+        let disk = match self.host.disk_state(now.mono) {
+            DiskState::Sound => None,
+            DiskState::Stalled => Some((ProcessFault::DiskStalled, "its votes cannot be relied on".to_owned())),
+            DiskState::Full => Some((ProcessFault::DiskFull, "it does not vote".to_owned())),
+        };
         let own = ProcessState {
             label: self.data.node.to_string(),
             settings: self.shared_settings.current(),
             faults: game_server
                 .into_iter()
+                .chain(disk)
                 .chain(self.memory.faults(self.tap.scarcity()))
                 .chain(self.live.faults())
                 .collect(),
@@ -48,7 +54,9 @@ impl Node {
 
     /// Answers and removes the requests for the vitals.
     pub(super) fn answer_vitals(&mut self, now: Now, conn: ConnId, requests: &mut Vec<Request>) {
-        for Request { id, body } in requests.extract_if(.., |request| matches!(request.body, RequestBody::Vitals(_))) {
+        for Request { id, body, .. } in
+            requests.extract_if(.., |request| matches!(request.body, RequestBody::Vitals(_)))
+        {
             let RequestBody::Vitals(ask) = body else { continue };
             let answer = self.handle_vitals(now, conn, *ask);
             self.answer_all(conn, &[Answer::new(id, answer)]);
@@ -59,7 +67,13 @@ impl Node {
         match ask {
             VitalsAsk::Read => return AnswerBody::Vitals(Box::new(self.vitals_with_deployment(now))),
             VitalsAsk::Heat(minutes) => return AnswerBody::Heat(Box::new(self.host.heat(now, minutes))),
-            VitalsAsk::Process(report) => {
+            VitalsAsk::Process(mut report) => {
+                // A gateway cannot tell a cut link from a node that is down.
+                let running = report.unreached.iter().filter(|node| self.host.hears_steadily(now.mono, **node));
+                let running: Vec<String> = running.map(ToString::to_string).collect();
+                if !running.is_empty() {
+                    report.state.faults.insert(ProcessFault::CutOff, format!("from {}", running.join(", ")));
+                }
                 self.processes.record(now.mono, report, self.clients.level(conn));
                 return AnswerBody::Changed;
             }

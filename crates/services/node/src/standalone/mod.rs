@@ -4,10 +4,12 @@
 //! | module | what it holds |
 //! |---|---|
 //! | `heartbeats` | the requests in flight |
+//! | `node_links` | which nodes answer, and whether commands succeed through any |
 //! | `access_lease` | whether tokens may be served |
 
 mod access_lease;
 mod heartbeats;
+mod node_links;
 
 use crate::error::NodeError;
 use crate::gateway_setup::{self, Configured, GATEWAY_GRACE};
@@ -22,6 +24,7 @@ use gateway::server::in_memory::InMemoryListener;
 use gateway::{Link, LinkConfig, Listeners, LocalNode, Missing, NodeTap, Readiness, Running};
 use heartbeats::{Answer, Heartbeats};
 use memory_guard::MemoryGuard;
+use node_links::NodeLinks;
 use paxos::NodeId;
 use placement::Keyring;
 use settings::{GatewayConfig, LiveSettings, SharedSettings};
@@ -66,6 +69,7 @@ pub struct StandaloneGateway {
     memory: MemoryGuard,
     /// The nodes whose last answer has said so.
     saturated: BTreeSet<NodeId>,
+    links: NodeLinks,
     lease: AccessLease,
     level: FeatureLevel,
     key_source: KeySource,
@@ -77,6 +81,7 @@ pub struct StandaloneGateway {
 #[derive(Default)]
 struct Status {
     has_lease: bool,
+    can_serve: bool,
     stops: bool,
     /// Why a node did not answer.
     failure: Option<String>,
@@ -90,13 +95,18 @@ struct GatewayReadiness {
 /// An overload does not count: a load balancer would cut off those who play.
 impl Readiness for GatewayReadiness {
     fn missing(&self) -> Vec<Missing> {
-        let Status { has_lease, stops, failure } = &*self.status.borrow();
+        let Status { has_lease, can_serve, stops, failure } = &*self.status.borrow();
         let why = failure.as_deref().unwrap_or("it is starting");
         let cluster = (!has_lease).then(|| Missing {
             what: "cluster",
             detail: format!("the gateway lacks a node's current access list: {why}"),
         });
+        let leader = || Missing {
+            what: "leader",
+            detail: "no node that this gateway hears reaches a leader that serves its shard".to_owned(),
+        };
         cluster
+            .or_else(|| (!can_serve).then(leader))
             .into_iter()
             .chain(stops.then(|| Missing { what: "stopping", detail: "the gateway is stopping".to_owned() }))
             .collect()
@@ -198,6 +208,7 @@ impl StandaloneGateway {
             live,
             memory: MemoryGuard::default(),
             saturated: BTreeSet::new(),
+            links: NodeLinks::default(),
             lease: AccessLease::default(),
             level: FeatureLevel::FIRST,
             key_source,
@@ -253,6 +264,8 @@ impl StandaloneGateway {
                     self.watchdog.reset();
                     self.upkeep();
                     if is_dialled {
+                        let nodes = self.link.try_client().map(|client| client.known_nodes()).unwrap_or_default();
+                        self.links.begin_round(nodes.iter().map(|node| node.id));
                         self.broadcast(self.state());
                     }
                 }
@@ -305,6 +318,7 @@ impl StandaloneGateway {
                 faults,
                 players: self.tap.players_online(),
             },
+            unreached: if self.level >= FeatureLevel::SEVENTH { self.links.unreached() } else { Vec::new() },
         }
     }
 
@@ -330,6 +344,7 @@ impl StandaloneGateway {
             Err(why) => self.status.send_modify(|status| status.failure = Some(format!("{node}: {why}"))),
             Ok(update) => {
                 self.level = self.level.max(update.level);
+                self.links.note_answer(node, sent, update.is_outage);
                 let changes = self.lease.renew((node, self.nodes), sent, update);
                 if !changes.records.is_empty() {
                     self.key_users.gate.enforce(changes.records.iter().copied());
@@ -354,7 +369,9 @@ impl StandaloneGateway {
     }
 
     fn publish(&mut self) {
-        let end = self.lease.end(boot_time::Instant::now());
+        let now = boot_time::Instant::now();
+        let end = self.lease.end(now);
+        self.status.send_modify(|status| status.can_serve = self.links.can_serve(now));
         let has_lease = end.is_some();
         self.tap.set_level(self.level);
         self.tap.set_access(self.key_users.gate.version(), false);

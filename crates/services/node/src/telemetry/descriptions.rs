@@ -115,6 +115,10 @@ pub fn describe() {
     );
     describe_counter!("icefarm_reads_total", "Reads answered");
     describe_counter!("icefarm_refusals_total", "Requests refused, by reason");
+    describe_counter!(
+        "icefarm_forwarded_requests_total",
+        "Requests passed on to a leader that their client cannot reach"
+    );
     describe_counter!("icefarm_requests_total", "Requests received from clients");
     describe_counter!("icefarm_checkpoints_total", "Checkpoints of shards written");
     describe_counter!("icefarm_chunk_loads_total", "Chunks and journal segments read back from the store");
@@ -143,7 +147,10 @@ pub fn describe() {
         "Answers refused or dropped because a gateway's connection is congested"
     );
     describe_counter!("icefarm_peer_frames_dropped_total", "Frames for a peer that were dropped, by reason");
-    describe_gauge!("icefarm_peer_heard", "1: the peer has answered within the election time-out; 0: it has not");
+    describe_gauge!(
+        "icefarm_peer_heard",
+        "1: the peer answers within the election time-out; 0: it does not, or keeps failing to"
+    );
     describe_gauge!(
         "icefarm_peer_round_trip_seconds",
         Unit::Seconds,
@@ -153,9 +160,12 @@ pub fn describe() {
     describe_gauge!("icefarm_node_info", "Always 1: the label has the node's region");
     describe_gauge!("icefarm_replicas", "Replicas held");
     describe_gauge!("icefarm_shards_led", "Shards led");
-    describe_gauge!("icefarm_shards_leaderless", "Shards without a leader that this node would follow");
+    describe_gauge!(
+        "icefarm_shards_leaderless",
+        "Shards without a leader that this node would follow, or reaches through a peer"
+    );
     describe_gauge!("icefarm_shards_without_quorum", "Of these, shards with too few voters heard for any leader");
-    describe_gauge!("icefarm_shards_short", "Shards held here with members that cannot be heard");
+    describe_gauge!("icefarm_shards_short", "Shards held here with members that cannot be heard, or cannot vote");
     describe_gauge!("icefarm_replicas_differing", "Replicas whose data differs from another node's: must always be 0");
     describe_gauge!("icefarm_log_writes_under_way", "Writes handed to the log and not durable yet");
     describe_gauge!("icefarm_log_size_bytes", Unit::Bytes, "Disk space that the log takes");
@@ -181,7 +191,7 @@ pub fn describe() {
     describe_gauge!("icefarm_process_fault", "1: this node, or a process that reports to it, has this fault");
     describe_gauge!("icefarm_shards_without_remote_copy", "Shards without a current copy outside their voters' region");
     describe_gauge!("icefarm_shards_at_risk", "The most shards that the loss of one zone or machine would stop");
-    describe_gauge!("icefarm_peers_unheard", "The other nodes that this node does not hear");
+    describe_gauge!("icefarm_peers_unheard", "The other nodes that this node does not hear, or whose link flaps");
     describe_gauge!("icefarm_service_expected", "1: this service has run, and was not retired");
     describe_gauge!("icefarm_service_working", "1: this service reports to the node, and makes progress");
     describe_gauge!("icefarm_webhooks_failing", "Webhooks whose last delivery has failed");

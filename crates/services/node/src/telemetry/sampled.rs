@@ -31,6 +31,7 @@ pub(super) fn set_host(status: &NodeStatus, clients: usize) {
     set("icefarm_checkpoints_under_way", status.checkpoints);
     set("icefarm_queued_commands", sum(|shard| shard.queued));
     set("icefarm_waiting_reads", sum(|shard| shard.waiting_reads));
+    counter!("icefarm_forwarded_requests_total").absolute(status.forwarded);
     set("icefarm_client_connections", clients);
     set("icefarm_leases_held", status.leases);
     set("icefarm_held_cheers", status.held_cheers);

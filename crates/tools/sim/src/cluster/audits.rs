@@ -47,7 +47,7 @@ impl Cluster {
         let generation = machine.generation();
         for Call { id, request, timeout, .. } in calls {
             if let Some((to, body)) = request {
-                self.send_audit_call(node, to, Request { id: FIRST_INTERNAL_ID + id, body });
+                self.send_audit_call(node, to, Request::new(FIRST_INTERNAL_ID + id, body));
             }
             let silence = Err(Unanswered::Unreachable("it has not answered in time".to_owned()));
             self.queue.schedule(self.now.plus(timeout), Event::AuditCallEnded(node, generation, id, Box::new(silence)));

@@ -333,17 +333,19 @@ impl Cluster {
             self.queue.schedule(at, Event::Frame(to, from, self.connection(from, to), Packet::Values(forged)));
         }
         let delivery = self.interceptor.on_frame(from, to, &frame);
-        let packet = if self.plan.encode { Packet::Bytes(frame.encode()) } else { Packet::Values(frame) };
+        let pack = |frame: Frame| if self.plan.encode { Packet::Bytes(frame.encode()) } else { Packet::Values(frame) };
         let connection = self.connection(from, to);
         match self.network.delays(&mut self.random, delivery, from, to) {
             [None, _] => self.stats.lost_frames += 1,
             [Some(delay), None] => {
-                self.queue.schedule(self.now.plus(delay), Event::Frame(from, to, connection, packet));
+                self.queue.schedule(self.now.plus(delay), Event::Frame(from, to, connection, pack(frame)));
             }
             [Some(delay), Some(again)] => {
                 self.stats.duplicated += 1;
-                self.queue.schedule(self.now.plus(delay), Event::Frame(from, to, connection, packet.clone()));
-                self.queue.schedule(self.now.plus(again), Event::Frame(from, to, connection, packet));
+                self.queue.schedule(self.now.plus(delay), Event::Frame(from, to, connection, pack(frame.clone())));
+                // Like a client's own request, a forwarded one arrives at most once.
+                frame.messages.retain(|message| !matches!(message, PeerMessage::Forward(_)));
+                self.queue.schedule(self.now.plus(again), Event::Frame(from, to, connection, pack(frame)));
             }
         }
     }

@@ -7,12 +7,15 @@ use crate::network::index;
 use crate::sabotage::Sabotage;
 use host::{Effect, Write};
 use paxos::NodeId;
-use wire::{AnswerBody, Refusal};
+use wire::forwarding::ForwardMessage;
+use wire::peer::{Frame, PeerMessage};
+use wire::{Answer, AnswerBody, Refusal};
 
 impl Cluster {
     pub(super) fn carry_out(&mut self, node: NodeId, effects: Vec<Effect>) {
         let (time, generation) = (self.now, self.machines[index(node)].generation());
         let (log_done, page_done) = (|| Event::LogDone(node, generation), || Event::PageDone(node, generation));
+        let mut relayed = Vec::new();
         for effect in effects {
             let Self { machines, queue, random, stats, .. } = self;
             let machine = &mut machines[index(node)];
@@ -24,7 +27,10 @@ impl Cluster {
                         return;
                     }
                 }
-                Effect::Send(to, frame) | Effect::SendPart(to, frame) => self.send(node, to, frame),
+                Effect::Send(to, frame) | Effect::SendPart(to, frame) => {
+                    relayed.extend(relayed_answers(&frame).cloned());
+                    self.send(node, to, frame);
+                }
                 Effect::Truncate(shard, slot) => {
                     stats.releases += 1;
                     if let Err(error) = machine.disk_mut().release(shard, slot) {
@@ -32,7 +38,7 @@ impl Cluster {
                     }
                 }
                 Effect::Write(write) => self.write(node, write),
-                Effect::SendAnswers => self.answer_clients(node),
+                Effect::SendAnswers => self.answer_clients(node, &relayed),
                 Effect::ReadLog(read) => queue.schedule(machine.disk_mut().read(time, random, read), log_done()),
                 Effect::LoadPage(shard, page) => {
                     queue.schedule(machine.disk_mut().load(time, random, shard, page), page_done());
@@ -92,7 +98,7 @@ impl Cluster {
     fn write(&mut self, node: NodeId, write: Write) {
         let (machine, id) = (&mut self.machines[index(node)], write.id);
         let generation = machine.generation();
-        self.stats.writes += 1;
+        *if write.records.is_empty() { &mut self.stats.disk_tests } else { &mut self.stats.writes } += 1;
         self.trace.note(self.now, || format!("{node}         writes {} records (write {id})", write.records.len()));
         self.queue
             .schedule(machine.disk_mut().write(self.now, &mut self.random, write), Event::LogDone(node, generation));
@@ -104,9 +110,13 @@ impl Cluster {
         }
     }
 
-    fn answer_clients(&mut self, node: NodeId) {
+    /// `relayed` are the answers that have left in this turn's frames.
+    fn answer_clients(&mut self, node: NodeId, relayed: &[Answer]) {
         // The oracle must see the applied slots before the answers that depend on them.
         self.observe(node);
+        for answer in relayed {
+            self.oracle.on_answer_relayed(self.now, &self.machines[index(node)], answer);
+        }
         let machine = &mut self.machines[index(node)];
         let now = machine.now(self.now);
         let answers = machine.host_mut().map(|host| host.take_answers(now.mono)).unwrap_or_default();
@@ -144,4 +154,11 @@ impl Cluster {
             }
         }
     }
+}
+
+fn relayed_answers(frame: &Frame) -> impl Iterator<Item = &Answer> {
+    frame.messages.iter().filter_map(|message| {
+        let PeerMessage::Forward(message) = message else { return None };
+        if let ForwardMessage::Answer(answer) = &**message { Some(answer) } else { None }
+    })
 }

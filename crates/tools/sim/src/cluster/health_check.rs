@@ -6,10 +6,12 @@
 
 use super::{Cluster, Event};
 use crate::clock::{Micros, Time};
+use crate::machine::Machine;
 use crate::oracle::PlayerNo;
 use crate::player::{Operation, Player};
 use crate::test_world::bucket_of;
 use client_proto::OpId;
+use paxos::NodeId;
 use wire::RequestNo;
 use world::{CharacterId, Command, FeatureLevel, FieldId};
 
@@ -97,8 +99,8 @@ impl Cluster {
             if served == unserved || attempts == 0 || is_slow {
                 continue;
             }
-            if served != succeeded {
-                let (node, shard) = (self.players[player].home(), self.map.shard_of(bucket_of(field)).shard);
+            let (node, shard) = (self.players[player].home(), self.map.shard_of(bucket_of(field)).shard);
+            if served != succeeded && (served || self.knows_every_relay(node)) {
                 let what = format!(
                     "{node} reports shard {shard} as served: {served}; a claim of client {player} succeeds: {succeeded}"
                 );
@@ -107,6 +109,17 @@ impl Cluster {
             self.stats.seen_served += u64::from(served);
             self.stats.seen_unserved += u64::from(unserved);
         }
+    }
+
+    /// Whether `node` hears of every peer through which its clients may be served. Far peers and earlier releases do not tell.
+    fn knows_every_relay(&self, node: NodeId) -> bool {
+        let reaches_all = self.plan.node_ids().all(|peer| self.network.is_open_both_ways(node, peer));
+        let tells = |machine: &Machine| {
+            let is_close =
+                machine.id() == node || machine.host().is_none_or(|host| host.close_peers().any(|peer| peer == node));
+            is_close && machine.levels().reads() >= FeatureLevel::SEVENTH
+        };
+        reaches_all || self.member_machines().all(tells)
     }
 
     /// Whether the client's home node reports the shard as served. `None` if the node is down or has not learned of a split, or if some

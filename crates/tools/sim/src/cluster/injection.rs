@@ -205,7 +205,7 @@ impl Cluster {
         let now = machine.now(self.now);
         let Some(host) = machine.awake() else { return };
         self.trace.note(self.now, || format!("**         {node} is asked for {body:?}"));
-        host.handle_request(now, ConnId(0), Request { id: 0, body });
+        host.handle_request(now, ConnId(0), Request::new(0, body));
         self.wake_machine(node);
     }
 }

@@ -30,7 +30,7 @@ impl Cluster {
         self.prepare_feed();
         for Call { id, tool, request, timeout } in self.tools.poll(self.now) {
             if let Some((node, body)) = request {
-                self.send_call(node, ConnId(FIRST_TOOL.0 + u64::from(tool)), Request { id, body });
+                self.send_call(node, ConnId(FIRST_TOOL.0 + u64::from(tool)), Request::new(id, body));
             }
             self.fail_call(timeout, id, Unanswered::Unreachable("it has not answered in time".to_owned()));
         }

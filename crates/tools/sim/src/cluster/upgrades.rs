@@ -69,7 +69,7 @@ impl Cluster {
         let now = machine.now(self.now);
         let knows = machine.levels().reads() >= FeatureLevel::SECOND;
         let Some(host) = machine.awake().filter(|_| knows) else { return };
-        host.handle_request(now, ConnId(0), Request { id: 0, body: RequestBody::Upgrade(order) });
+        host.handle_request(now, ConnId(0), Request::new(0, RequestBody::Upgrade(order)));
         self.wake_machine(node);
     }
 }

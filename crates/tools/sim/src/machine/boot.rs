@@ -11,7 +11,7 @@ use host::{BootRecords, Host, HostConfig, HostError, RecoveredShard};
 use paxos::NodeId;
 use placement::{Boot, Founding, ShardId, ShardMap};
 use std::collections::BTreeMap;
-use wire::{NodeFigures, NodeReport};
+use wire::NodeReport;
 use world::FeatureLevel;
 
 /// What a node recovers at boot.
@@ -163,19 +163,10 @@ impl Metadata {
 
 fn about(node: NodeId, plan: &Plan) -> NodeReport {
     NodeReport {
-        node,
-        boot: 0,
         region: plan.region_of(node),
         zone: plan.zone_of(node),
         machine: plan.machine_of(node),
         pid: node.0,
-        quic: String::new(),
-        http: String::new(),
-        data: String::new(),
-        version: String::new(),
-        leads: 0,
-        replicas: 0,
-        figures: NodeFigures::default(),
-        hears: Vec::new(),
+        ..NodeReport::blank(node)
     }
 }

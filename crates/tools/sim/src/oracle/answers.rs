@@ -11,6 +11,16 @@ use wire::{Answer, AnswerBody, ClientId, Level, Receipt, RequestNo};
 use world::{Command, Deed, FieldId, FieldView, Outcome, PlayerName};
 
 impl Oracle {
+    /// Checks an answer that a leader sends to a relay, which may then pass its receipt on.
+    pub fn on_answer_relayed(&mut self, time: Time, machine: &Machine, answer: &Answer) {
+        self.on_answer_sent(time, machine, answer);
+        if let AnswerBody::Applied { receipt, .. } | AnswerBody::Acted(_, receipt) | AnswerBody::Read { receipt, .. } =
+            &answer.body
+        {
+            self.relayed.insert((receipt.node, receipt.shard, receipt.slot));
+        }
+    }
+
     /// Checks an answer that a node sends.
     pub fn on_answer_sent(&mut self, time: Time, machine: &Machine, answer: &Answer) {
         let (receipt, level) = match &answer.body {
@@ -51,6 +61,9 @@ impl Oracle {
             | AnswerBody::Time(_)
             | AnswerBody::ReadLevels(..) => return,
         };
+        if receipt.node != machine.id() && self.relayed.contains(&(receipt.node, receipt.shard, receipt.slot)) {
+            return;
+        }
         let applied = machine.replica(receipt.shard).map(shard::Replica::applied);
         // A replica may leave the shard in the turn in which it answered.
         let here = receipt.node == machine.id() && applied.is_none_or(|applied| receipt.slot <= applied);

@@ -20,7 +20,7 @@ fn answer_after(cluster: &mut Cluster, node: NodeId, level: Level, delay: Micros
     let host = cluster.machine_mut(node).host_mut().expect("it runs");
     let query = Query::Field(field);
     let body = RequestBody::Read { shard: SHARD, query, level, after: paxos::Slot::ZERO, past: Vec::new() };
-    host.handle_request(now, ConnId(77), Request { id: 5, body });
+    host.handle_request(now, ConnId(77), Request::new(5, body));
     host.finish_turn(now);
     let answers = host.take_answers(now.mono.plus(delay));
     let (_, answers) = answers.into_iter().find(|(conn, _)| *conn == ConnId(77)).expect("it is answered");

@@ -155,12 +155,16 @@ fn an_idle_shard_fails_over_when_its_leader_is_isolated() {
 }
 
 #[test]
-fn an_idle_cluster_sends_no_paxos_messages_and_writes_nothing() {
+fn an_idle_cluster_sends_no_paxos_messages_and_writes_only_to_test_its_disks() {
     let mut cluster = cluster(3);
     cluster.run_for(2 * SECOND);
-    let (messages, writes) = (cluster.stats().messages, cluster.stats().writes);
+    let (messages, writes, tests) = (cluster.stats().messages, cluster.stats().writes, cluster.stats().disk_tests);
     cluster.run_for(60 * SECOND);
     assert_eq!((cluster.stats().messages, cluster.stats().writes), (messages, writes));
+    assert!(
+        (3 * 11..=3 * 12).contains(&(cluster.stats().disk_tests - tests)),
+        "each of three nodes every five seconds"
+    );
 }
 
 #[test]

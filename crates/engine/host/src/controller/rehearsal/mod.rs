@@ -15,7 +15,7 @@ pub use claims::ClaimTimes;
 
 use model::Model;
 use paxos::NodeId;
-use placement::{ClusterPolicy, Location, ShardId};
+use placement::{ClusterPolicy, Impairments, Location, ShardId};
 use primitives::Bucket;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::{ClusterSnapshot, Unmet};
@@ -29,6 +29,8 @@ pub struct Scenario {
     pub policy: Option<ClusterPolicy>,
     /// The nodes that are lost for good, once the cluster has settled.
     pub lose: BTreeSet<NodeId>,
+    /// The cut links and void votes of now, which are assumed to last.
+    pub impairments: Impairments,
 }
 
 /// What a [`Scenario`] would lead to.
@@ -92,7 +94,7 @@ pub fn rehearse(
 ) -> Result<Rehearsal, String> {
     let unseen_buckets = Bucket::outside(snapshot.shards.iter().map(|view| (view.buckets.0.0, view.buckets.1.0)));
     let mut policy = snapshot.policy.clone();
-    let mut model = Model::new(snapshot);
+    let mut model = Model::new(snapshot, scenario.impairments.clone());
     let claims_now = ClaimTimes::of(&model);
 
     model.add_nodes(&scenario.add);

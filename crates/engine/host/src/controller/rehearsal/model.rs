@@ -8,7 +8,7 @@ use placement::directory::HOME;
 use placement::homes::Distances;
 use placement::planner::ShardView;
 use placement::splits::{Cut, Load, LoadProfile, Peak};
-use placement::{ClusterPolicy, Location, ShardId};
+use placement::{ClusterPolicy, Impairments, Location, ShardId};
 use primitives::{Bucket, Millis};
 use std::collections::{BTreeMap, BTreeSet};
 use wire::peer::{ShardChange, StatusReport};
@@ -29,6 +29,7 @@ pub(super) struct Model {
     /// The log time at which the model began.
     epoch: Millis,
     up: BTreeSet<NodeId>,
+    impairments: Impairments,
     shards: BTreeMap<ShardId, ShardView>,
     rates: BTreeMap<ShardId, u64>,
     hot_spots: Vec<HotSpot>,
@@ -37,7 +38,7 @@ pub(super) struct Model {
 }
 
 impl Model {
-    pub fn new(snapshot: ClusterSnapshot) -> Self {
+    pub fn new(snapshot: ClusterSnapshot, impairments: Impairments) -> Self {
         let ClusterSnapshot { directory, level, founded, policy, up, shards, rates, hot_spots, distances } = snapshot;
         let mut controller = Controller::new(up.first().copied().unwrap_or(NodeId(1)), founded);
         controller.level = level;
@@ -47,7 +48,7 @@ impl Model {
         let epoch = homes.fold(directory.by_hand(), Millis::max);
         let shards = shards.into_iter().map(|view| (view.shard, view)).collect();
         let (now, work) = (Mono(0), Work::default());
-        Self { controller, directory, now, epoch, up, shards, rates, hot_spots, distances, work }
+        Self { controller, directory, now, epoch, up, impairments, shards, rates, hot_spots, distances, work }
     }
 
     pub fn add_nodes(&mut self, nodes: &BTreeMap<NodeId, Location>) {
@@ -69,7 +70,9 @@ impl Model {
         self.now = self.now.plus(IDLE_STEP);
 
         let mut elections = 0;
-        for view in self.shards.values_mut().filter(|view| nodes.contains(&view.leader) && has_quorum(view, &self.up)) {
+        let elects =
+            |view: &&mut ShardView| nodes.contains(&view.leader) && has_quorum(view, &self.up, &self.impairments);
+        for view in self.shards.values_mut().filter(elects) {
             let candidates: Vec<NodeId> = view.voters.iter().copied().filter(|node| self.up.contains(node)).collect();
             view.leader = candidates[view.shard.0 as usize % candidates.len()];
             elections += 1;
@@ -161,7 +164,7 @@ impl Model {
 
         let joined = view.members().find(|node| !before.members().any(|member| member == *node));
         let mut promoted = view.voters.iter().filter(|voter| !before.voters.contains(voter));
-        let is_live = has_quorum(&view, &self.up) && self.is_up(view.leader);
+        let is_live = has_quorum(&view, &self.up, &self.impairments) && self.is_up(view.leader);
         if view == *before
             || !is_live
             || !promoted.all(|node| self.is_up(*node))
@@ -225,7 +228,7 @@ impl Model {
 
     /// The shards that have a quorum.
     pub fn served(&self) -> impl Iterator<Item = &ShardView> {
-        self.shards.values().filter(|view| has_quorum(view, &self.up))
+        self.shards.values().filter(|view| has_quorum(view, &self.up, &self.impairments))
     }
 
     pub fn stopped(&self) -> Vec<StoppedShard> {
@@ -234,7 +237,7 @@ impl Model {
             fields: view.fields,
             has_copy: view.members().any(|node| self.is_up(node)),
         };
-        self.shards.values().filter(|view| !has_quorum(view, &self.up)).map(stopped).collect()
+        self.shards.values().filter(|view| !has_quorum(view, &self.up, &self.impairments)).map(stopped).collect()
     }
 
     pub fn degraded(&self) -> Vec<ShardId> {
@@ -275,7 +278,14 @@ impl Model {
 }
 
 /// Whether the voters that are `up` can elect a leader and decide.
-fn has_quorum(view: &ShardView, up: &BTreeSet<NodeId>) -> bool {
+fn has_quorum(view: &ShardView, up: &BTreeSet<NodeId>, impairments: &Impairments) -> bool {
+    if *impairments != Impairments::default() {
+        return view
+            .quorum()
+            .is_some_and(|quorum| impairments.leaves_quorum(view.shard, &quorum, |node| up.contains(&node)));
+    }
+
+    // A rehearsal asks this for every shard in every poll, so the usual case builds no quorum system.
     match view.quorum.as_deref() {
         Some(quorum) => quorum.is_prepare_quorum(up) && quorum.is_accept_quorum(up),
         None => 2 * view.voters.iter().filter(|voter| up.contains(voter)).count() > view.voters.len(),

@@ -110,11 +110,11 @@ fn a_write_that_frees_the_disk_lets_other_shards_go_on() {
     let [busy, other, ..] = led[..] else { panic!("n1 leads {led:?}") };
     nodes.stuck = [N1].into();
     for nth in 1..=64 {
-        assert!(!nodes.host(N1).is_stalled(), "{nth}");
+        assert!(!nodes.host(N1).disk.writes().is_behind(), "{nth}");
         nodes.write(N1, busy);
     }
     assert!(
-        nodes.host(N1).is_stalled() && nodes.host(N1).schedule.take_stalled().is_empty(),
+        nodes.host(N1).disk.writes().is_behind() && nodes.host(N1).schedule.take_stalled().is_empty(),
         "no shard is stalled yet"
     );
     let late = [busy, other].map(|shard| nodes.register(N1, shard));

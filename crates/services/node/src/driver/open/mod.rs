@@ -188,7 +188,8 @@ impl Node {
             handover: config.public.handover.unwrap_or(DEFAULT_HANDOVER),
             readiness_at: Mono(0),
             reclaim_at: Mono(0),
-            was_disk_stuck: false,
+            disk_state: wire::DiskState::Sound,
+            is_disk_behind: false,
             scrapes,
         })
     }

@@ -8,7 +8,7 @@ use gateway::Listeners;
 use settings::NodeConfig;
 use std::net::SocketAddr;
 use transport::{Address, EventReceiver, Limits, NodeIdentity, Transport, TransportConfig, Tuning, WanSite};
-use wire::{NodeFigures, NodeReport, codec};
+use wire::{NodeReport, codec};
 
 pub fn bind_transport(
     config: &NodeConfig,
@@ -59,7 +59,6 @@ pub fn report(
     let http_addr = advertised(&config.http, listeners.public.local_addr().map_err(system("ask for the HTTP port"))?);
 
     Ok(NodeReport {
-        node: config.node,
         region: config.region.clone(),
         zone: config.zone.clone(),
         machine: config.machine.clone(),
@@ -69,9 +68,6 @@ pub fn report(
         http: http_addr.to_string(),
         data: config.data.display().to_string(),
         version: env!("CARGO_PKG_VERSION").to_owned(),
-        leads: 0,
-        replicas: 0,
-        hears: Vec::new(),
-        figures: NodeFigures::default(),
+        ..NodeReport::blank(config.node)
     })
 }

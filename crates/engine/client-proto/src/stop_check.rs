@@ -1,10 +1,24 @@
 //! Decides whether every shard would keep its quorum without some nodes. Whatever is unknown counts against that.
 
-use crate::status::{ShardStatus, Shards};
+use crate::shard_status::{ShardStatus, Shards};
 use paxos::{NodeId, QuorumSystem, Slot};
-use placement::ShardId;
+use placement::{Impairments, ShardId};
 use std::collections::{BTreeMap, BTreeSet};
-use wire::ClusterSnapshot;
+use wire::{ClusterSnapshot, DiskState, NodeReport};
+
+/// The cut links and the void votes that these reports show. Nodes without a report are down, which the caller knows.
+pub fn impairments(reports: &BTreeMap<NodeId, NodeReport>, shards: &Shards) -> Impairments {
+    let mut impairments = Impairments::default();
+    for (&node, report) in reports {
+        let unheard = reports.keys().filter(|peer| **peer != node && report.hears.binary_search(peer).is_err());
+        impairments.unheard.extend(unheard.map(|peer| (node, *peer)));
+    }
+    for status in &shards.shards {
+        let void = status.voters.iter().filter(|voter| disk_fault(status, **voter, reports).is_some());
+        impairments.void_votes.extend(void.map(|voter| (status.shard, *voter)));
+    }
+    impairments
+}
 
 /// The answer to `admin ok-to-stop`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -21,7 +35,14 @@ pub struct StopCheck {
 
 impl StopCheck {
     /// A replica has caught up if it has applied `now` what was chosen `earlier`. Under load, it never has all that is chosen now.
-    pub(crate) fn new(mut nodes: BTreeSet<NodeId>, cluster: &ClusterSnapshot, earlier: &Shards, now: &Shards) -> Self {
+    pub fn new(
+        mut nodes: BTreeSet<NodeId>,
+        cluster: &ClusterSnapshot,
+        reports: &BTreeMap<NodeId, NodeReport>,
+        earlier: &Shards,
+        now: &Shards,
+    ) -> Self {
+        let impairments = impairments(reports, now);
         nodes.extend(cluster.directory.restart().iter().flat_map(|restart| restart.nodes.keys()));
         let chosen: BTreeMap<ShardId, Slot> =
             earlier.shards.iter().map(|status| (status.shard, status.chosen)).collect();
@@ -33,7 +54,8 @@ impl StopCheck {
             let target = chosen.get(&status.shard).copied().unwrap_or(status.chosen);
             let mut left = BTreeSet::new();
             for &voter in &status.voters {
-                match unfitness(status, voter, target, cluster) {
+                match disk_fault(status, voter, reports).or_else(|| unfitness(status, voter, target, cluster, reports))
+                {
                     Some(why) => _ = check.unfit.entry(voter).or_insert(why),
                     None if check.nodes.contains(&voter) => {}
                     None => _ = left.insert(voter),
@@ -47,7 +69,7 @@ impl StopCheck {
             }
 
             let quorum = quorums.get(&status.shard).and_then(Option::as_ref);
-            if let Some(why) = check.lack(status, quorum, &left) {
+            if let Some(why) = check.lack(status, quorum, &left, &impairments) {
                 check.shards.push(status.shard);
                 check.obstacle.get_or_insert_with(|| format!("shard {} {why}", status.shard));
             }
@@ -60,15 +82,28 @@ impl StopCheck {
     }
 
     /// Why the voters that are `left` could not both elect a leader and choose slots.
-    fn lack(&self, status: &ShardStatus, quorum: Option<&QuorumSystem>, left: &BTreeSet<NodeId>) -> Option<String> {
+    fn lack(
+        &self,
+        status: &ShardStatus,
+        quorum: Option<&QuorumSystem>,
+        left: &BTreeSet<NodeId>,
+        impairments: &Impairments,
+    ) -> Option<String> {
         let Some(quorum) = quorum.filter(|_| status.leader.is_some()) else {
             return Some("has no leader just now".to_owned());
         };
         if quorum.voters() != status.voters {
             return Some("is changing its voters just now".to_owned());
         }
-        if quorum.is_prepare_quorum(left) && quorum.is_accept_quorum(left) {
+        if impairments.leaves_quorum(status.shard, quorum, |voter| left.contains(&voter)) {
             return None;
+        }
+        if quorum.is_prepare_quorum(left)
+            && quorum.is_accept_quorum(left)
+            && let Some((one, other)) =
+                impairments.unheard.iter().find(|(one, other)| left.contains(one) && left.contains(other))
+        {
+            return Some(format!("would have no quorum, because {one} does not hear {other}"));
         }
 
         let describe = |voter: &NodeId| match self.unfit.get(voter) {
@@ -86,13 +121,30 @@ impl StopCheck {
     }
 }
 
-/// Why the vote of `voter` cannot be relied on, if it cannot.
-fn unfitness(status: &ShardStatus, voter: NodeId, target: Slot, cluster: &ClusterSnapshot) -> Option<&'static str> {
-    let Some(report) = status.replicas.get(&voter).filter(|_| cluster.up.contains(&voter)) else {
+/// Why the disk of `voter` keeps it from voting, if it does.
+fn disk_fault(status: &ShardStatus, voter: NodeId, reports: &BTreeMap<NodeId, NodeReport>) -> Option<&'static str> {
+    match reports.get(&voter)?.disk {
+        DiskState::Stalled => Some("has a stalled disk"),
+        DiskState::Full => Some("has a full disk"),
+        DiskState::Sound => {
+            status.replicas.values().any(|other| other.unheeded.contains(&voter)).then_some("needs a repair")
+        }
+    }
+}
+
+/// Why else the vote of `voter` cannot be relied on, if it cannot.
+fn unfitness(
+    status: &ShardStatus,
+    voter: NodeId,
+    target: Slot,
+    cluster: &ClusterSnapshot,
+    reports: &BTreeMap<NodeId, NodeReport>,
+) -> Option<&'static str> {
+    let Some(report) = status.replicas.get(&voter).filter(|_| reports.contains_key(&voter)) else {
         return Some("does not answer");
     };
-    if status.replicas.values().any(|other| other.unheeded.contains(&voter)) {
-        Some("needs a repair")
+    if !cluster.up.contains(&voter) {
+        Some("does not answer the controller")
     } else if report.leader.is_none() {
         Some("does not follow the leader")
     } else if report.applied < target {
@@ -131,7 +183,7 @@ mod tests {
             };
             (node, applied.map(|applied| vec![replica(applied)]).ok_or_else(String::new))
         };
-        crate::status::merge(VOTERS.into_iter().zip(applied).map(report).collect())
+        Shards::merge(VOTERS.into_iter().zip(applied).map(report).collect())
     }
 
     fn cluster(orders: Vec<Order>) -> ClusterSnapshot {
@@ -166,9 +218,30 @@ mod tests {
         }
     }
 
+    fn reports() -> BTreeMap<NodeId, NodeReport> {
+        VOTERS.map(|node| (node, NodeReport { hears: VOTERS.to_vec(), ..NodeReport::blank(node) })).into()
+    }
+
     fn obstacle(nodes: &[u32], cluster: &ClusterSnapshot, applied: [Option<u64>; 3]) -> String {
         let nodes = nodes.iter().copied().map(NodeId).collect();
-        StopCheck::new(nodes, cluster, &shards([Some(10); 3]), &shards(applied)).obstacle.unwrap_or_default()
+        StopCheck::new(nodes, cluster, &reports(), &shards([Some(10); 3]), &shards(applied))
+            .obstacle
+            .unwrap_or_default()
+    }
+
+    #[test]
+    fn cut_link_or_bad_disk_among_the_remaining_voters_is_named() {
+        let obstacle = |stop, impair: fn(&mut NodeReport)| {
+            let (mut reports, shards) = (reports(), shards([Some(10); 3]));
+            reports.entry(NodeId(3)).and_modify(impair);
+            StopCheck::new([NodeId(stop)].into(), &cluster(Vec::new()), &reports, &shards, &shards).obstacle
+        };
+        let cut: fn(&mut NodeReport) = |n3| n3.hears = vec![NodeId(1)];
+        assert!(obstacle(1, cut).unwrap().ends_with("because n3 does not hear n2"));
+        assert_eq!([obstacle(2, cut), obstacle(3, cut)], [None, None]);
+        assert!(obstacle(1, |n3| n3.disk = DiskState::Stalled).unwrap().contains("n3 has a stalled disk"));
+        assert!(obstacle(1, |n3| n3.disk = DiskState::Full).unwrap().contains("n3 has a full disk"));
+        assert_eq!(obstacle(3, |n3| n3.disk = DiskState::Stalled), None);
     }
 
     #[test]

@@ -1,9 +1,10 @@
 //! The sources of client ids that a player can choose.
 
-use primitives::FeatureLevel;
+use serde::{Deserialize, Serialize};
+use world::FeatureLevel;
 
 /// Where a client id comes from that its player can choose, and that must therefore be scoped by player.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum UntrustedSource {
     /// The player's own connection.
     Player,
@@ -12,7 +13,8 @@ pub enum UntrustedSource {
 }
 
 impl UntrustedSource {
-    pub(crate) const ALL: [Self; 2] = [Self::Player, Self::Gateway];
+    /// Both sources.
+    pub const ALL: [Self; 2] = [Self::Player, Self::Gateway];
 
     /// The feature level from which its client ids are scoped.
     pub fn scoped_since(self) -> FeatureLevel {
