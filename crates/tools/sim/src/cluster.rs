@@ -25,9 +25,11 @@
 //! | `operator` | the simulated operator, who replaces lost disks |
 //! | `operator_errors` | empty data directories, divergent policies, intruders, racing orders |
 //! | `health_check` | compares health reports with what clients experience |
+//! | `advice_check` | compares advice on stopping nodes with what then happens |
 //! | `recovery` | the final phase: repair and liveness check |
 
 mod actions;
+mod advice_check;
 mod audits;
 mod backups;
 mod changes;
@@ -54,6 +56,7 @@ mod tool_calls;
 mod upgrades;
 mod watchers;
 
+pub(crate) use advice_check::AdviceCheck;
 pub use changes::answer_of;
 
 use crate::clock::{Clock, MS, Micros, SECOND, Time};
@@ -137,6 +140,8 @@ pub enum Event {
     CheckRecovery,
     /// The next sample of the nodes' health reports is due.
     SampleHealth,
+    /// The next step of the check of advice is due.
+    CheckAdvice,
 }
 
 /// A frame in transit.
@@ -173,6 +178,7 @@ pub struct Cluster {
     /// The original machines, while all nodes run on empty data directories.
     unmounted: Option<Unmounted>,
     health_check: HealthCheck,
+    advice_check: AdviceCheck,
     players: Vec<Player>,
     watches: Vec<Option<Watch>>,
     subscribers: Subscribers,
@@ -228,6 +234,7 @@ impl Cluster {
             operator: Operator::default(),
             unmounted: None,
             health_check: HealthCheck::default(),
+            advice_check: AdviceCheck::default(),
             watches: vec![None; players.len()],
             subscribers: Subscribers::default(),
             authors: channels::Authors::default(),
@@ -456,6 +463,7 @@ impl Cluster {
             Event::Operate if self.oracle.is_history_lost() => {}
             Event::Operate => self.operate(),
             Event::SampleHealth => self.sample_health(),
+            Event::CheckAdvice => self.check_advice(),
             Event::CheckRecovery => self.check_recovery(),
         }
     }

@@ -247,6 +247,11 @@ impl Disk {
         self.stalled_until = self.stalled_until.max(time);
     }
 
+    /// Changes the duration of later jobs.
+    pub fn set_speed(&mut self, speed: DiskSpeed) {
+        self.speed = speed;
+    }
+
     /// Fills the disk up to its reserve.
     pub fn fill(&mut self) {
         (self.full, self.reserve) = (true, RESERVE);
@@ -260,6 +265,11 @@ impl Disk {
     /// Whether the disk has no space left.
     pub fn is_full(&self) -> bool {
         self.full
+    }
+
+    /// Whether the disk is neither full nor stalled.
+    pub fn takes_writes(&self, now: Time) -> bool {
+        !self.full && now >= self.stalled_until
     }
 
     /// Makes the next sync fail.

@@ -2,6 +2,7 @@
 //! that one fault does not always mask another.
 
 use crate::clock::{MS, Micros, Time};
+use crate::cluster::AdviceCheck;
 use crate::network::Partition;
 use crate::random::Random;
 use paxos::NodeId;
@@ -65,6 +66,8 @@ pub enum Fault {
     DrainAll,
     /// The current faults stay in effect and no new ones occur, while health reports are checked.
     Freeze,
+    /// No new faults occur. An operator asks whether these nodes may stop, and stops them if so.
+    AskToStop(Vec<NodeId>),
     /// These nodes are lost for good. The final phase begins when the cluster is recovered without them.
     Lose(Vec<NodeId>),
     /// All faults are repaired, and the final phase begins.
@@ -104,6 +107,7 @@ impl fmt::Display for Fault {
             Self::Intrude(node, _) => write!(f, "an intruder connects, possibly as {node}"),
             Self::DrainAll => f.write_str("operators drain every node at once"),
             Self::Freeze => f.write_str("the faults are frozen"),
+            Self::AskToStop(nodes) => write!(f, "an operator wants to stop {nodes:?}"),
             Self::Lose(nodes) => write!(f, "{nodes:?} are lost for good"),
             Self::RepairAll => f.write_str("all faults are repaired"),
         }
@@ -170,6 +174,25 @@ pub fn freeze_faults(script: &mut Vec<(Time, Fault)>, duration: Micros) {
     if let Some((at, repair)) = script.pop() {
         script.extend([(at, Fault::Freeze), (at.plus(duration), repair)]);
     }
+}
+
+/// Inserts a check of advice before the script's final repair. The faults in effect then last, and often a grey failure is added.
+pub fn ask_to_stop(script: &mut Vec<(Time, Fault)>, random: &mut Random, nodes: &[NodeId]) {
+    let Some((at, repair)) = script.pop() else { return };
+    let mut order = nodes.to_vec();
+    shuffle(random, &mut order);
+    let grey = match random.below(6) {
+        0 | 1 => Some(Fault::Partition(Partition::OneWay(order[0], order[1]))),
+        2 => Some(Fault::Partition(Partition::Star(order[0]))),
+        3 => Some(Fault::Stall(order[0], AdviceCheck::DURATION)),
+        4 => Some(Fault::Fill(order[0])),
+        _ => None,
+    };
+
+    shuffle(random, &mut order);
+    order.truncate(1 + random.index(nodes.len() / 2));
+    script.extend(grey.into_iter().chain([Fault::AskToStop(order)]).map(|fault| (at, fault)));
+    script.push((at.plus(AdviceCheck::DURATION), repair));
 }
 
 fn add_fault(random: &mut Random, nodes: &[NodeId], kind: Kind, at: Time, script: &mut Vec<(Time, Fault)>) {

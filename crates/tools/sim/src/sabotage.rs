@@ -56,6 +56,8 @@ pub enum Sabotage {
     LostMarks,
     /// Health reports always claim a writable disk, and that the first shard is served.
     FalseHealth,
+    /// Nodes tell operators that their disks are sound, and that they hear all peers.
+    HiddenImpairments,
     /// Messages between shards lose their causes in transit.
     ForgottenCauses,
     /// A crash empties the stored outbox of cheers.

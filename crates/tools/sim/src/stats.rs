@@ -91,6 +91,10 @@ counters! {
     seen_served = "served as reported",
     /// Health probes that confirmed a shard as unserved.
     seen_unserved = "unserved as reported",
+    /// Stops of nodes after which the shards were served as advised.
+    true_advice = "stopped as advised",
+    /// Stops that the advice has refused.
+    refused_stops = "stops refused",
     /// Members brought back on empty disks.
     readded = "members re-added",
     /// Members whose place another node took.

@@ -93,6 +93,7 @@ impl Cluster {
             | Event::Fault(_)
             | Event::Operate
             | Event::CheckRecovery
+            | Event::CheckAdvice
             | Event::SampleHealth => unreachable!("{event:?} is not addressed to a machine"),
         }
         self.wake_machine(node);

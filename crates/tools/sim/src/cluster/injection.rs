@@ -56,6 +56,7 @@ impl Cluster {
             Fault::DrainAll => self.drain_all(),
             Fault::Lose(nodes) => self.lose(nodes),
             Fault::Freeze => _ = self.freeze_faults(),
+            Fault::AskToStop(nodes) => self.begin_advice_check(nodes),
             Fault::RepairAll => self.repair_all(),
         }
     }

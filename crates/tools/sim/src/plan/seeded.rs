@@ -18,6 +18,8 @@ use std::time::Duration;
 const FEED_EVERY: u64 = 5;
 /// One seed in this many has backups.
 const BACKUPS_EVERY: u64 = 3;
+/// One seed in this many checks the advice on stopping nodes, unless it checks the health reports.
+const ADVICE_EVERY: u64 = 2;
 /// One seed in this many loses a majority of its nodes.
 const DISASTER_EVERY: u64 = 13;
 /// One seed in this many has zones and lasting homes.
@@ -133,7 +135,8 @@ impl Plan {
         let all: Vec<NodeId> = plan.node_ids().collect();
         plan.script = fault::script(&mut random, &all, Time(SECOND), Time(20 * SECOND));
         plan.script = plan.script_for_whole_machines();
-        if !large && random.chance(250_000) {
+        let checks_health = !large && random.chance(250_000);
+        if checks_health {
             let duration = plan.freeze_duration();
             fault::freeze_faults(&mut plan.script, duration);
         }
@@ -151,6 +154,9 @@ impl Plan {
         if !large && seed % FEED_EVERY == FEED_EVERY - 2 && plan.releases == Releases::Newest {
             // It has a generator of its own, so that `plain` restores the seed's earlier run.
             plan.features.feed = Some(FeedPlan::draw(&mut Random::new(seed)));
+        }
+        if !large && !checks_health && seed % ADVICE_EVERY == 1 && plan.releases == Releases::Newest {
+            fault::ask_to_stop(&mut plan.script, &mut Random::new(!seed), &all);
         }
         if !large && seed % DISASTER_EVERY == DISASTER_EVERY - 1 {
             plan = plan.with_disaster(&mut random);

@@ -1,6 +1,7 @@
 //! Scripted scenarios in the simulator. Each test injects specific faults, and the oracle checks the run as it does for random seeds.
 
 mod actions;
+mod advice;
 mod audits;
 mod auto_splits;
 mod background;

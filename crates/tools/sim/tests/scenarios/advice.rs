@@ -1,0 +1,66 @@
+//! Advice on stopping nodes while links are cut and disks are bad.
+
+use crate::harness::*;
+use crate::trades::lead;
+
+/// Three nodes with one shard, which n1 leads. Only n1 hears both others.
+fn star(sabotage: Sabotage) -> Cluster {
+    let mut cluster = managed_cluster_of(Plan { sabotage, ..quiet(7, 3, 3, 1) });
+    lead(&mut cluster, SHARD, N1);
+    cluster.partition(&Partition::Star(N1));
+    cluster
+}
+
+/// The nodes that may stop, each alone.
+fn may_stop(cluster: &mut Cluster) -> Vec<NodeId> {
+    [N1, N2, N3].into_iter().filter(|node| !cluster.spared_by_advice(&[*node].into()).is_empty()).collect()
+}
+
+/// After scylladb#13156.
+#[test]
+fn only_node_that_hears_both_others_must_not_stop() {
+    let mut cluster = star(Sabotage::None);
+    cluster.run_for(3 * SECOND);
+    assert_eq!(may_stop(&mut cluster), [N2, N3]);
+
+    cluster.heal();
+    cluster.run_for(SECOND);
+    assert_eq!(may_stop(&mut cluster), [N1, N2, N3]);
+}
+
+#[test]
+fn advice_that_overlooks_a_cut_link_is_detected() {
+    let mut cluster = star(Sabotage::HiddenImpairments);
+    cluster.begin_advice_check(&[N1]);
+    cluster.run_for(30 * SECOND);
+    let violation = cluster.oracle().violation().expect("the oracle reports a violation").to_string();
+    assert!(violation.contains("is not served without {n1}"), "{violation}");
+}
+
+#[test]
+fn flapping_link_counts_as_cut_also_while_it_is_up() {
+    let mut cluster = star(Sabotage::None);
+    for _ in 0..2 {
+        cluster.partition(&Partition::Star(N1));
+        cluster.run_for(2 * SECOND);
+        cluster.heal();
+        cluster.run_for(2 * SECOND);
+    }
+    assert_eq!(may_stop(&mut cluster), [N2, N3]);
+
+    cluster.run_for(10 * SECOND);
+    assert_eq!(may_stop(&mut cluster), [N1, N2, N3]);
+}
+
+/// After yugabyte-db#17510 and lavinmq#2151, where heartbeats never touched the disk.
+#[test]
+fn disk_that_hangs_in_an_idle_cluster_forbids_other_stops_until_it_returns() {
+    let mut cluster = managed_cluster(7, 3, 1);
+    cluster.stall(N3, 60 * SECOND);
+    cluster.run_for(7 * SECOND);
+    assert_eq!(may_stop(&mut cluster), [N3]);
+
+    cluster.run_for(56 * SECOND);
+    assert_eq!(may_stop(&mut cluster), [N1, N2, N3]);
+    recover_and_check(&mut cluster);
+}
