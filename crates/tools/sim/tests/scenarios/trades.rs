@@ -574,3 +574,33 @@ fn players_trade_again_after_their_rows_were_evicted_and_their_tombstones_have_e
     assert!(market.cluster.stats().row_loads > 0);
     recover_and_check(&mut market.cluster);
 }
+
+#[test]
+fn trade_between_leaders_that_do_not_hear_each_other_commits_within_two_seconds() {
+    for flaps in [false, true] {
+        let mut market = Market::new(3);
+        let cluster = &mut market.cluster;
+        let (wallets, fields) =
+            ([0, 1].map(|player| wallet_of(cluster, player)), market.fields.map(|field| shard_of(cluster, field)));
+        for (shard, node) in
+            wallets.into_iter().map(|shard| (shard, N2)).chain(fields.into_iter().map(|shard| (shard, N3)))
+        {
+            lead(cluster, shard, node);
+        }
+        for _ in 0..if flaps { 2 } else { 0 } {
+            cluster.partition(&Partition::Star(N1));
+            cluster.run_for(2 * SECOND);
+            cluster.heal();
+            cluster.run_for(2 * SECOND);
+        }
+        cluster.partition(&Partition::Star(N1));
+        cluster.run_for(if flaps { MS } else { 2 * SECOND });
+
+        let begin = cluster.now();
+        market.must_trade(0);
+        let took = market.cluster.now().since(begin);
+        assert!(took < 2 * SECOND, "the offer and its acceptance took {took:?}");
+        assert_eq!(market.owners(), [1, 0]);
+        recover_and_check(&mut market.cluster);
+    }
+}
