@@ -17,10 +17,8 @@
 //! | [`http_server`] | a scripted HTTP server |
 //! | [`log_damage`] | torn writes and flipped bits in a node's log |
 //! | [`clock`] | wrong wall clocks |
-//! | `network` | a private network whose links can be cut |
 //! | [`containers`] | processes with the mounts, user and address of a container |
 //! | `s3_server` | an object store for backups |
-//! | `small_disk` | a small file system that can be filled up |
 
 mod admission;
 mod api;
@@ -34,12 +32,10 @@ pub mod http;
 pub mod http_server;
 pub mod log_damage;
 mod monitoring;
-mod network;
 mod operator;
 pub mod program;
 pub mod raw_client;
 mod s3_server;
-mod small_disk;
 mod standalone_gateway;
 pub mod studio;
 pub mod viewer;
@@ -48,12 +44,10 @@ pub mod workload;
 pub use api::Api;
 pub use cli::{Answer, Cli};
 pub use cluster::{Cluster, extend_world, world_with};
-pub use harness::{Signal, Size, TempDir};
-pub use network::Network;
+pub use harness::{Network, Signal, Size, SmallDisk, TempDir};
 pub use operator::Operator;
 pub use program::Program;
 pub use s3_server::S3Server;
-pub use small_disk::SmallDisk;
 pub use standalone_gateway::StandaloneGateway;
 
 use paxos::NodeId;

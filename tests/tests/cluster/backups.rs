@@ -109,16 +109,16 @@ fn backups_to_s3_upload_only_changes_and_are_pruned_and_restored_into_more_nodes
 #[ignore = "needs root"]
 fn a_full_disk_is_named_and_leaves_nothing_that_counts_as_whole() {
     let cluster = Cluster::start("backup-full", SMALL);
-    let disk = SmallDisk::mount(&cluster.folder().join("small"), 16 << 20);
+    let disk = must(SmallDisk::mount(&cluster.folder().join("small"), 16 << 20));
     let cli = cluster.cli();
     claim_many(&cluster);
-    disk.fill_but(8 << 10);
+    must(disk.fill_but(8 << 10));
     let _ = cli.words("admin backup create small/archive").expect(6).mentions(&["No space left"]);
     let _ = cli.words("admin backup verify small/archive").expect(2).mentions(&["no archive"]);
 
     let archiver = cli.spawn("admin backup create small/archive --follow --json");
     until_contains("No space left", || archiver.stdout());
-    disk.clear();
+    must(disk.clear());
     await_point(&archiver);
     drop(archiver);
     assert_eq!(cli.words("admin backup verify small/archive --json").expect(0).last_json()["world"]["fields"], 640);

@@ -2,7 +2,7 @@
 //! space again. Nothing acknowledged is lost.
 
 use cluster_tests::workload::{Plan, Workload};
-use cluster_tests::{Cluster, LONG, N1, N2, N3, Program, Size, SmallDisk, THREE, http, until, until_contains};
+use cluster_tests::{Cluster, LONG, N1, N2, N3, Program, Size, SmallDisk, THREE, http, must, until, until_contains};
 use paxos::NodeId;
 use std::time::{Duration, Instant};
 
@@ -22,7 +22,7 @@ fn cluster_with_small_disk(name: &str, nodes: u32, node: NodeId) -> (Cluster, Sm
     let cluster = Cluster::prepare(name, Size { nodes, shards: 8 });
     cluster.found();
     cluster.configure(node, &SMALL_SEGMENTS);
-    let disk = SmallDisk::mount(&cluster.home(node).join("data"), DISK);
+    let disk = must(SmallDisk::mount(&cluster.home(node).join("data"), DISK));
     (cluster, disk)
 }
 
@@ -55,7 +55,7 @@ fn a_leader_whose_disk_fills_up_gives_way_and_comes_back_when_there_is_space() {
     let led = operator.wait_leads(N2);
     let workload = Workload::start(cluster.profile(), ENDLESS);
     workload.wait_more(SOME, LONG);
-    disk.fill_but(0);
+    must(disk.fill_but(0));
     let filled = Instant::now();
     wait_full(&cluster, N2);
     println!(
@@ -81,7 +81,7 @@ fn a_leader_whose_disk_fills_up_gives_way_and_comes_back_when_there_is_space() {
     assert!(!cluster.log(N2).contains("checkpoints wait for space"), "the reserve's space must go to the checkpoint");
     history.assert_equal_at(&operator, [N1, N3].into_iter());
 
-    disk.clear();
+    must(disk.clear());
     cluster.wait_ready(&[N2], LONG);
     operator.wait_caught_up(LONG);
     history.assert_equal_at(&operator, [N2].into_iter());
@@ -98,10 +98,10 @@ fn one_node_alone_refuses_claims_while_its_disk_is_full_also_after_kill_nine_and
     let operator = cluster.operator();
     let workload = Workload::start(cluster.profile(), ENDLESS);
     workload.wait_more(SOME, LONG);
-    disk.fill_but(0);
+    must(disk.fill_but(0));
     wait_full(&cluster, N1);
     // Whatever filled the disk goes on doing so, and takes the rest of the space that the node's reserve has freed.
-    disk.fill_but(0);
+    must(disk.fill_but(0));
     wait_full(&cluster, N1);
     let cli = cluster.cli();
     let claim = || {
@@ -121,7 +121,7 @@ fn one_node_alone_refuses_claims_while_its_disk_is_full_also_after_kill_nine_and
     cluster.restart(N1);
     wait_full(&cluster, N1);
     refused();
-    disk.clear();
+    must(disk.clear());
     cluster.wait_ready(&[N1], LONG);
     workload.wait_more(SOME, LONG);
     workload.stop_claiming();
@@ -130,7 +130,7 @@ fn one_node_alone_refuses_claims_while_its_disk_is_full_also_after_kill_nine_and
     until_contains("there is space on the disk again", || cluster.log(N1));
     cluster.down();
     // An operator who suspects a disk mounts it read-only to inspect it.
-    disk.make_read_only();
+    must(disk.make_read_only());
     let _ = cli.words(&format!("admin verify {}", cluster.data().display())).expect(0);
     let mut node = Program::start("icefarm node", &mut cluster.node_command(N1));
     assert!(!node.wait_ended(LONG).success());
@@ -150,7 +150,7 @@ mod extended {
         cluster.kill(N3);
         // The space must be too small for the log, and hold the land and its index twice: a checkpoint copies the pages that it replaces. So
         // the fields are contested, which puts two claims for each into the log, and the workload stops once n1 has recovered.
-        disk.fill_but(3_328 << 10);
+        must(disk.fill_but(3_328 << 10));
         let workload =
             Workload::start(cluster.profile(), Plan { clients: 64, distinct: 2_000, contested: 34_000, ..ENDLESS });
         while !cluster.log(N1).contains("there is space on the disk again") {
@@ -164,7 +164,7 @@ mod extended {
         println!("{} claims; the slowest took {:?}", history.claims.len(), history.slowest());
         let operator = cluster.operator();
         history.assert_equal_at(&operator, [N1, N2].into_iter());
-        disk.clear();
+        must(disk.clear());
         cluster.restart(N3);
         cluster.wait_ready(&THREE, LONG);
         operator.wait_caught_up(LONG);

@@ -2,7 +2,7 @@
 //! so, and a node that comes back does not disturb working leaders.
 
 use cluster_tests::workload::{History, Plan, Workload};
-use cluster_tests::{Cluster, LONG, Network, Size, until};
+use cluster_tests::{Cluster, LONG, Network, Size, must, until};
 use paxos::NodeId;
 use placement::ShardId;
 use serde_json::Value;
@@ -33,7 +33,7 @@ fn start_with_stable_leaders(name: &str) -> Cluster {
 }
 
 fn start_on_network(mut cluster: Cluster, lines: &[&str]) -> Cluster {
-    cluster.found_on(Network::build(cluster.nodes().last().expect("a cluster has nodes").0));
+    cluster.found_on(must(Network::build(cluster.nodes().last().expect("a cluster has nodes").0)));
     let all: Vec<NodeId> = cluster.nodes().collect();
     for node in &all {
         cluster.configure(*node, lines);
@@ -52,7 +52,7 @@ fn cut_all_links_but_those_of(cluster: &Cluster, middle: NodeId) {
     let rim = others(cluster, middle);
     for (nth, one) in rim.iter().enumerate() {
         for other in &rim[nth + 1..] {
-            cluster.network().cut(*one, *other);
+            must(cluster.network().cut(*one, *other));
         }
     }
 }
@@ -88,14 +88,14 @@ fn read_from(
 
 /// Cuts the node that leads the most shards off from the other nodes, but not from its clients. The others take over its shards. The node
 /// reports that it cannot serve requests that need the others, and how stale its other answers may be. After that all replicas agree.
-fn leader_is_cut_off(name: &str, cut: fn(&Network, NodeId, NodeId)) {
+fn leader_is_cut_off(name: &str, cut: fn(&Network, NodeId, NodeId) -> Result<(), harness::Error>) {
     let mut cluster = start(name, 3);
     let operator = cluster.operator();
     let workload = Workload::start(cluster.profile(), PLAN);
     workload.wait_more(CLAIMS.0, LONG);
     let (isolated, led) = operator.busiest();
     for other in others(&cluster, isolated) {
-        cut(cluster.network(), isolated, other);
+        must(cut(cluster.network(), isolated, other));
     }
     let begin = Instant::now();
     let history = finish_workload(workload);
@@ -118,7 +118,7 @@ fn leader_is_cut_off(name: &str, cut: fn(&Network, NodeId, NodeId)) {
         (Some(first), Some(later)) if later > first => Ok(()),
         other => Err(format!("{other:?}")),
     });
-    cluster.network().heal();
+    must(cluster.network().heal());
     all_agree(&mut cluster, &history);
 }
 
@@ -150,7 +150,7 @@ fn five_nodes_only_one_of_which_reaches_a_majority_leads_everything() {
     let (shard, pause) = history.longest_pause(begin, &all, |receipt| receipt.node == middle);
     println!("{middle} served every shard {pause:?} after the others had lost each other (shard {} was last)", shard.0);
     assert!(pause < FAILOVER_LIMIT, "only after {pause:?}");
-    cluster.network().heal();
+    must(cluster.network().heal());
     all_agree(&mut cluster, &history);
 }
 
@@ -199,7 +199,7 @@ mod extended {
         let operator = cluster.operator();
         let workload = Workload::start(cluster.profile(), PLAN);
         workload.wait_more(CLAIMS.0, LONG);
-        cluster.network().cut(NodeId(1), NodeId(3));
+        must(cluster.network().cut(NodeId(1), NodeId(3)));
         let history = finish_workload(workload);
         // Then a leader that depended on a link that was cut has given way, or it will stay.
         wait_probe_rounds(&cluster, 2 * PROBES_PER_TIMEOUT);
@@ -210,7 +210,7 @@ mod extended {
         let before = operator.ballots();
         let probes = wait_probe_rounds(&cluster, 3 * PROBES_PER_TIMEOUT);
         assert_eq!(operator.ballots(), before, "leaders changed within {probes} rounds of probes");
-        cluster.network().heal();
+        must(cluster.network().heal());
         all_agree(&mut cluster, &history);
     }
 
@@ -223,7 +223,7 @@ mod extended {
         let (isolated, led) = operator.busiest();
         let workload = Workload::start(cluster.profile(), PLAN);
         workload.wait_more(CLAIMS.0, LONG);
-        cluster.network().unplug(isolated);
+        must(cluster.network().unplug(isolated));
         let begin = Instant::now();
         let history = finish_workload(workload);
         let (_, pause) = history.longest_pause(begin, &led, |receipt| receipt.node != isolated);
@@ -231,7 +231,7 @@ mod extended {
         // Stay unplugged for long enough that the node would have stood for election many times, if it did so at all.
         wait_probe_rounds(&cluster, 3 * PROBES_PER_TIMEOUT);
         let before = operator.ballots();
-        cluster.network().plug_in(isolated);
+        must(cluster.network().plug_in(isolated));
         all_agree(&mut cluster, &history);
         wait_probe_rounds(&cluster, PROBES_PER_TIMEOUT);
         assert_eq!(cluster.operator().ballots(), before, "{isolated} disturbed leaders that were well");

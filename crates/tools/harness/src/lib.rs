@@ -4,27 +4,34 @@
 //! | module | purpose |
 //! |---|---|
 //! | `cluster` | founds a cluster; starts, signals, stops and reconfigures its nodes |
+//! | `network` | a private network whose links can be cut |
+//! | `small_disk` | a file system that can fill up or hang |
 //! | `postgres` | a private PostgreSQL server, and a pooler in front of it |
 //! | `process` | a child process and its captured output |
 //! | [`procfs`] | the state, CPU time, memory and ports of processes |
 //! | `ports`, `temp_dir` | ports and directories that concurrent clusters do not share |
 
 mod cluster;
+mod network;
 mod ports;
 mod postgres;
 mod process;
 pub mod procfs;
+mod small_disk;
 mod temp_dir;
 
 pub use cluster::{Cluster, Size, node_command};
+pub use network::Network;
 pub use ports::Ports;
 pub use postgres::{Pooler, Postgres};
 pub use process::{Process, signal};
 pub use rustix::process::Signal;
+pub use small_disk::SmallDisk;
 pub use temp_dir::TempDir;
 
+use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
-use std::process::ExitStatus;
+use std::process::{Command, ExitStatus};
 use std::time::{Duration, Instant};
 use std::{fs, io, thread};
 
@@ -70,6 +77,18 @@ pub fn poll<T>(condition: &str, timeout: Duration, mut check: impl FnMut() -> Re
             Err(last) => return Err(Error::TimedOut { condition: condition.to_owned(), timeout, last }),
         }
     }
+}
+
+/// Runs a short command that changes the machine, such as `ip`, and must succeed.
+fn administer(command: &mut Command) -> Result<(), Error> {
+    let name = format!("`{}`", format!("{command:?}").replace('"', ""));
+    // A process group of its own keeps Ctrl-C from ending the command, which may be part of a cleanup.
+    let output = command.process_group(0).output().map_err(Error::io(format!("start {name}")))?;
+    if output.status.success() {
+        return Ok(());
+    }
+    let said = format!(" {}", String::from_utf8_lossy(&output.stderr).trim_end());
+    Err(Error::Ended { name, status: output.status, output: said })
 }
 
 fn read(path: &Path) -> Result<String, Error> {

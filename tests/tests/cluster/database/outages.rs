@@ -66,14 +66,14 @@ fn a_crashed_database_is_reported_and_the_feed_resumes_after_its_restart() {
 fn a_full_database_is_reported_until_it_has_space_again() {
     // The server's user may be unable to reach `TMPDIR`.
     let (cluster, folder) = (small_cluster("database-full"), must(TempDir::new_in(Path::new("/tmp"), "small-disk")));
-    let disk = SmallDisk::mount(folder.path(), 96 << 20);
+    let disk = must(SmallDisk::mount(folder.path(), 96 << 20));
     let mut site = Site::new(cluster, must(Postgres::start_in(folder.path())));
     let (holder, _standby) = (site.holder("a"), site.standby("b"));
     site.claim(10);
     site.assert_complete();
 
     // Writes succeed until the table's last page is full.
-    disk.fill_but(0);
+    must(disk.fill_but(0));
     site.claim(100);
     await_alert(&mut site, FULL);
     holder.wait_stderr(FULL);
@@ -85,7 +85,7 @@ fn a_full_database_is_reported_until_it_has_space_again() {
         if began.elapsed() > OBSERVATION { Ok(()) } else { Err(String::new()) }
     });
 
-    disk.clear();
+    must(disk.clear());
     site.assert_complete();
     await_all_clear(&site);
 }
