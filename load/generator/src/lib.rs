@@ -29,7 +29,7 @@ pub mod closed_loop;
 pub mod cluster;
 pub mod crowd;
 mod errors;
-mod gateway_players;
+pub mod gateway_players;
 mod greedy;
 pub mod packed;
 pub mod population;

@@ -1,6 +1,7 @@
 //! The arguments of the benchmarks that have only a few.
 
 use super::drive::PLAYERS;
+use super::faults::Fault;
 use super::regions::PlayersArgs;
 use super::report::Figures;
 use clap::Args;
@@ -200,9 +201,18 @@ pub struct TradesArgs {
 pub struct FailoverArgs {
     #[command(flatten)]
     pub common: Common,
-    /// Shards, a power of two; three nodes lead a third of them each
-    #[arg(long, default_value_t = 4_096)]
-    pub shards: u32,
+    /// Shards, a power of two; three nodes lead a third of them each [default: 4096, or 16 with --fault]
+    #[arg(long)]
+    pub shards: Option<u32>,
+    /// Play through the gateways of n1, n2 and n3 and the standalone g1 during each of these faults; needs root
+    #[arg(long, value_name = "KIND", value_delimiter = ',', value_parser = Fault::parser())]
+    pub fault: Vec<&'static [Fault]>,
+    /// How long a fault lasts
+    #[arg(long, requires = "fault", default_value_t = 60, value_parser = clap::value_parser!(u32).range(1..=3_600))]
+    pub seconds: u32,
+    /// The `icefarm` that suffers the fault, or an .xz of it [default: the one beside this program]
+    #[arg(long, requires = "fault", value_name = "FILE")]
+    pub program: Option<PathBuf>,
 }
 
 #[derive(Debug, Args)]

@@ -16,6 +16,7 @@ use std::time::{Duration, Instant};
 use world::grid::CHUNKS;
 use world::{Bucket, ChunkId, FieldId, PlayerName};
 
+const SHARDS: u32 = 4_096;
 const BALANCE_TIMEOUT: Duration = Duration::from_mins(5);
 /// The claims after the clean stop, so that there is something to replay after the kill.
 const REPLAYED_CLAIMS: u64 = 100_000;
@@ -40,17 +41,18 @@ pub async fn restart(args: &RestartArgs) -> Result<(), Failure> {
 
 /// Kills the node that leads the most shards, and sends each of its shards a claim at that moment.
 pub async fn bench(args: &FailoverArgs) -> Result<(), Failure> {
-    let shape = Shape { shards: args.shards, ..Shape::default() };
+    let all_shards = args.shards.unwrap_or(SHARDS);
+    let shape = Shape { shards: all_shards, ..Shape::default() };
     let bed = Testbed::start(args.common.data.clone(), shape).await?;
 
     // A slow sync during the founding makes a node resign, and its shards stay with another node until the next rebalancing.
-    let share = (args.shards as usize).div_ceil(bed.cluster.nodes().count());
+    let share = (all_shards as usize).div_ceil(bed.cluster.nodes().count());
     let tolerated = share + (share / 5).max(2);
     let is_balanced = async || Ok(busiest_leader(&bed.client).await?.1.len() <= tolerated);
     wait_until("the leaders are balanced", BALANCE_TIMEOUT, is_balanced).await?;
 
     let (victim, shards) = busiest_leader(&bed.client).await?;
-    let fields = one_field_each(&bed.client, args.shards, &shards)?;
+    let fields = one_field_each(&bed.client, all_shards, &shards)?;
     let player: PlayerName = "scrat".parse()?;
     eprintln!("{victim} leads {} shards and is killed", shards.len());
     bed.cluster.signal(victim, harness::Signal::KILL)?;

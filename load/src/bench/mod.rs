@@ -22,6 +22,7 @@
 //! | `regions` | claims and reads from regions that are far apart |
 //! | `sites` | how newcomers settle at suggested sites |
 //! | `failover`, `rebuild`, `slow_disk` | what a fault costs, and how soon the cluster recovers |
+//! | `faults` | what players notice at each gateway during a cut link, a hung disk and the like |
 //! | `backup` | the cost of a continuous backup; time and memory of a restore |
 //! | `events` | the delay of events, and the cost of the history service and its queries |
 //! | `rounds` | the rounds of the history service and the archiver in five regions, with few and many shards |
@@ -52,6 +53,7 @@ mod drive;
 mod events;
 mod failover;
 mod fanout;
+mod faults;
 mod festival;
 mod floors;
 mod follower;

@@ -1,7 +1,7 @@
 //! The list of benchmarks.
 
 use super::{
-    args, backup, calls, claims, crowd, events, failover, fanout, festival, gateway, growth, lines, memory,
+    args, backup, calls, claims, crowd, events, failover, fanout, faults, festival, gateway, growth, lines, memory,
     memory_limit, partitions, paths, reads, rebuild, regions, rounds, sites, sizing, slice, slow_disk, sockets, split,
     trades, viewers, workers,
 };
@@ -36,7 +36,7 @@ pub enum Benchmark {
     Lines(lines::LinesArgs),
     /// A gateway's fan-out beside nats-server and nginx with Nchan: CPU for each delivery, memory for each socket, delay
     Fanout(fanout::FanoutArgs),
-    /// Kill the node that leads most, and see when each of its shards serves claims again
+    /// Kill the node that leads most, and see when each of its shards serves claims again; or play through a --fault
     Failover(args::FailoverArgs),
     /// How soon a full world serves again after a clean stop, and after every node was killed
     Restart(args::RestartArgs),
@@ -107,7 +107,8 @@ impl Benchmark {
             Self::Rankings(args) => events::rankings::bench(&args).await,
             Self::Lines(args) => lines::bench(&args).await,
             Self::Fanout(args) => fanout::bench(&args).await,
-            Self::Failover(args) => failover::bench(&args).await,
+            Self::Failover(args) if args.fault.is_empty() => failover::bench(&args).await,
+            Self::Failover(args) => faults::bench(&args).await,
             Self::Restart(args) => failover::restart(&args).await,
             Self::Backup(args) => backup::bench(&args).await,
             Self::Events(args) => events::bench(&args).await,

@@ -32,6 +32,7 @@
 //! | `monitoring` | the alerts and the dashboard, with Prometheus |
 //! | `one_node` | every operator's verb on a cluster of one node |
 //! | `load`, `load_crowd` | the load generator: scripted players; the crowd as a profile |
+//! | `faults` | the benchmark that cuts links and freezes disks |
 //! | `machines` | several nodes on a machine |
 //! | `crowd` | what a player of the web page costs, whatever the size of the cluster |
 //! | `sizes` | the largest pages, requests and answers |
@@ -49,6 +50,7 @@ mod crowd;
 mod damaged_disks;
 mod database;
 mod disasters;
+mod faults;
 mod full_disks;
 mod game_logic;
 mod gateway;

@@ -65,8 +65,10 @@ const FOR_MONO: [Needed; 1] = [Needed {
 }];
 
 /// Programs that only root can use.
-const FOR_ROOT: [Needed; 1] =
-    [Needed { program: "ip", why: "tests make networks of their own with it", packages: &["iproute2"] }];
+const FOR_ROOT: [Needed; 2] = [
+    Needed { program: "ip", why: "tests make networks of their own with it", packages: &["iproute2"] },
+    Needed { program: "/usr/sbin/mkfs.ext4", why: "it formats the disk that a test freezes", packages: &["e2fsprogs"] },
+];
 
 /// The programs that extract earlier releases from the repository.
 const FOR_RELEASES: [Needed; 1] =

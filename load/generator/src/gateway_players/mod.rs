@@ -73,11 +73,21 @@ impl GatewayGroup {
         done: mpsc::Sender<Vec<Completion>>,
         warm_up: Duration,
     ) -> Self {
+        let mut storms: Vec<Duration> = group.storms.iter().map(|at| warm_up + at.0).collect();
+        storms.sort_unstable();
+        Self { storms: storms.into(), ..Self::without_storms(through, players, gateways, done) }
+    }
+
+    /// Players who keep their connections for as long as those work.
+    pub fn without_storms(
+        through: Through,
+        players: Range<u32>,
+        gateways: Arc<Gateways>,
+        done: mpsc::Sender<Vec<Completion>>,
+    ) -> Self {
         let disconnects = watch::Sender::new(());
         let nodes = gateways.nodes.len();
         let agent = |player: u32| Arc::new(Mutex::new(Agent::new(player as usize % nodes, disconnects.subscribe())));
-        let mut storms: Vec<Duration> = group.storms.iter().map(|at| warm_up + at.0).collect();
-        storms.sort_unstable();
         Self {
             through,
             gateways,
@@ -85,7 +95,7 @@ impl GatewayGroup {
             agents: players.map(agent).collect(),
             done,
             disconnects,
-            storms: storms.into(),
+            storms: VecDeque::new(),
             reconnecting: JoinSet::new(),
             past: Vec::new(),
         }
