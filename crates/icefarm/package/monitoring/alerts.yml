@@ -194,6 +194,24 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses requests because it has too many"
           runbook: "Overload"
+      - alert: IcefarmPlayersFailing
+        # The burn rate of an objective of 99.9 %: 2 % of a month's budget within an hour, or 5 % within six. The short windows end the
+        # alert soon after the failures. A few failures in a quiet world page nobody, and the history service has an alert of its own.
+        expr: >-
+          (sum(rate(icefarm_gateway_player_requests_total{kind!="history",outcome=~"unavailable|overloaded|timed_out|internal"}[5m]))
+          / sum(rate(icefarm_gateway_player_requests_total{kind!="history",outcome!~"limited|unauthorized"}[5m])) > 14.4 * 0.001
+          and sum(rate(icefarm_gateway_player_requests_total{kind!="history",outcome=~"unavailable|overloaded|timed_out|internal"}[1h]))
+          / sum(rate(icefarm_gateway_player_requests_total{kind!="history",outcome!~"limited|unauthorized"}[1h])) > 14.4 * 0.001
+          or sum(rate(icefarm_gateway_player_requests_total{kind!="history",outcome=~"unavailable|overloaded|timed_out|internal"}[30m]))
+          / sum(rate(icefarm_gateway_player_requests_total{kind!="history",outcome!~"limited|unauthorized"}[30m])) > 6 * 0.001
+          and sum(rate(icefarm_gateway_player_requests_total{kind!="history",outcome=~"unavailable|overloaded|timed_out|internal"}[6h]))
+          / sum(rate(icefarm_gateway_player_requests_total{kind!="history",outcome!~"limited|unauthorized"}[6h])) > 6 * 0.001)
+          and sum(increase(icefarm_gateway_player_requests_total{kind!="history",outcome=~"unavailable|overloaded|timed_out|internal"}[1h])) >= 20
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of players' requests fail"
+          runbook: "Players' requests fail"
       - alert: IcefarmGatewayOverloaded
         expr: rate(icefarm_gateway_shed_total[2m]) > 0
         for: 5m

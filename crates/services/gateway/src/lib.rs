@@ -22,6 +22,7 @@
 //!
 //! | module | contents |
 //! |---|---|
+//! | `player_meters` | counts and times players' requests |
 //! | `config`, `error`, `meters` | what the driver passes in, start-up errors, metric handles |
 //! | `handover` | the schedule for closing WebSockets before a shutdown |
 //! | `protocol` | WebSocket messages and problem details |
@@ -48,6 +49,7 @@ mod game_server;
 mod handover;
 mod history_queries;
 mod meters;
+mod player_meters;
 mod protocol;
 mod routes;
 pub mod server;
@@ -62,6 +64,7 @@ pub use config::{Secrets, Settings, Timeouts};
 pub use error::{BindError, StartError};
 pub use live_views::ViewMeters;
 pub use meters::{AuditMeters, Meters, SlaMeters};
+pub use player_meters::PlayerMeters;
 pub use protocol::messages;
 pub use routes::api::document;
 pub use routes::health::{Missing, Readiness};

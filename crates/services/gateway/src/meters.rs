@@ -1,5 +1,6 @@
 //! Handles to the gateway's metrics, which its node publishes at `/metrics`.
 
+use crate::player_meters::PlayerMeters;
 use consistency_audit::{Finding, ReadFinding};
 use live_views::ViewMeters;
 use metrics::{Counter, Gauge, Histogram};
@@ -17,6 +18,10 @@ pub struct Meters {
     pub views: ViewMeters,
     /// Requests answered.
     pub requests: Counter,
+    /// Players' requests over HTTP.
+    pub http: PlayerMeters,
+    /// Players' requests over WebSockets.
+    pub socket: PlayerMeters,
     /// Requests refused because there were too many.
     pub limited: Counter,
     /// HTTP connections refused because there were too many.
@@ -45,6 +50,8 @@ impl Meters {
             token_checks: Counter::noop(),
             views: ViewMeters::noop(),
             requests: Counter::noop(),
+            http: PlayerMeters::noop(),
+            socket: PlayerMeters::noop(),
             limited: Counter::noop(),
             refused: Counter::noop(),
             shed: Counter::noop(),

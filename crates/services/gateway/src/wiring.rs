@@ -104,8 +104,7 @@ pub fn wire(settings: &Settings, node: LocalNode, controls: &Controls, has_tls: 
         is_connected: controls.is_connected.subscribe(),
         awaits_settings: Box::new(move || current.borrow().awaits_stored),
     });
-    let dispatcher =
-        Dispatcher::for_sockets(&api, controls.admission.clone(), readiness, meters.requests.clone(), live.clone());
+    let dispatcher = Dispatcher::for_sockets(&api, controls.admission.clone(), readiness, &meters, live.clone());
 
     let slow_log = Arc::<SlowLog>::default();
     let sockets = SocketState {

@@ -14,6 +14,7 @@
 //! | `idempotency_keys` | keys through a split, a merge and restarts |
 //! | `standalone` | gateways without a node: heartbeats, bans, rotations, overload and the handover |
 //! | `slow_requests` | request ids, `Server-Timing` and the log of slow requests |
+//! | `player_metrics` | the counts and latencies of players' requests |
 //! | `invalid_messages` | invalid messages |
 //! | `operations` | what operators and their load balancers see |
 
@@ -24,6 +25,7 @@ mod invalid_messages;
 mod operations;
 mod outgoing_proxy;
 mod path_names;
+mod player_metrics;
 mod proxy;
 mod screen;
 mod slow_requests;

@@ -829,6 +829,47 @@ tests:
               runbook: "Overload"
       - { eval_time: 31m, alertname: IcefarmCommandsStall, exp_alerts: [] }
 
+  - name: a fifth of the requests fail for ten minutes, beside a flood that is rate-limited
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_gateway_player_requests_total{kind="command",outcome="ok"}', values: 0+1000x360 360800+800x9 369000+1000x20 }
+      - { series: 'icefarm_gateway_player_requests_total{kind="command",outcome="timed_out"}', values: 0x360 200+200x9 2000x20 }
+      - { series: 'icefarm_gateway_player_requests_total{kind="read",outcome="limited"}', values: 0+100000x391 }
+    alert_rule_test:
+      - { eval_time: 364m, alertname: IcefarmPlayersFailing, exp_alerts: [] }
+      - eval_time: 368m
+        alertname: IcefarmPlayersFailing
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: "20% of players' requests fail"
+              runbook: "Players' requests fail"
+      - { eval_time: 376m, alertname: IcefarmPlayersFailing, exp_alerts: [] }
+
+  - name: one request in a hundred fails for hours
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_gateway_player_requests_total{kind="read",outcome="ok"}', values: 0+990x200 199000+1000x30 }
+      - { series: 'icefarm_gateway_player_requests_total{kind="read",outcome="unavailable"}', values: 0+10x200 2000x30 }
+    alert_rule_test:
+      - eval_time: 200m
+        alertname: IcefarmPlayersFailing
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: "1% of players' requests fail"
+              runbook: "Players' requests fail"
+      - { eval_time: 220m, alertname: IcefarmPlayersFailing, exp_alerts: [] }
+
+  - name: a quiet world has a few failures, players' own mistakes, and no history service
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_gateway_player_requests_total{kind="command",outcome="unavailable"}', values: 0x4 1+1x9 10x15 }
+      - { series: 'icefarm_gateway_player_requests_total{kind="command",outcome="rejected"}', values: 0+5x30 }
+      - { series: 'icefarm_gateway_player_requests_total{kind="history",outcome="unavailable"}', values: 0+100x30 }
+    alert_rule_test:
+      - { eval_time: 15m, alertname: IcefarmPlayersFailing, exp_alerts: [] }
+
   - name: one gateway of two sheds, and then both do
     interval: 1m
     input_series:

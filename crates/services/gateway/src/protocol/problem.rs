@@ -1,5 +1,6 @@
 //! The gateway's error type, and its rendering as problem details (RFC 9457): JSON over HTTP, MessagePack over the WebSocket.
 
+use crate::player_meters::RequestOutcome;
 use actions::ActionRejection;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
@@ -161,9 +162,15 @@ pub struct Details {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     first_outcome: Option<String>,
+    #[serde(skip)]
+    outcome: RequestOutcome,
 }
 
 impl Details {
+    pub(crate) fn outcome(&self) -> RequestOutcome {
+        self.outcome
+    }
+
     /// The problem in one sentence.
     pub fn sentence(&self) -> String {
         self.detail.as_ref().map_or_else(|| self.title.clone(), |detail| format!("{}: {detail}", self.title))
@@ -253,6 +260,19 @@ impl Problem {
         StatusCode::from_u16(self.kind.describe().0).expect("every kind has a valid status")
     }
 
+    /// How the metrics count a request that ends with this problem.
+    pub fn outcome(&self) -> RequestOutcome {
+        match (self.kind, self.reason) {
+            // Any caller can ask for a call that the world lacks, or for an SLA that no network could meet.
+            (Kind::NoGameServer | Kind::SlaUnmet, _) => RequestOutcome::Rejected,
+            (Kind::TimedOut, _) => RequestOutcome::TimedOut,
+            (Kind::Unavailable, Some(reason)) => RequestOutcome::of_reason(reason),
+            // Only an unexpected answer has neither a reason nor a known effect.
+            (Kind::Unavailable, None) if !self.is_refusal() => RequestOutcome::Internal,
+            (kind, _) => RequestOutcome::of_status(kind.describe().0),
+        }
+    }
+
     pub fn details(&self) -> Details {
         let (status, name, title) = self.kind.describe();
         let text_of = |wanted| match self.extension.as_deref() {
@@ -269,6 +289,7 @@ impl Problem {
             retry_after_ms: self.retry_after_ms,
             oldest: text_of("oldest"),
             first_outcome: text_of("first_outcome"),
+            outcome: self.outcome(),
         }
     }
 }
@@ -334,12 +355,13 @@ impl From<LoginError> for Problem {
 
 impl IntoResponse for Problem {
     fn into_response(self) -> Response {
-        let (status, mut body) = (self.status(), json!(self.details()));
+        let (status, outcome, mut body) = (self.status(), self.outcome(), json!(self.details()));
         if let Some((member, value)) = self.extension.map(|extension| *extension) {
             body[member] = value;
         }
         let headers = [(header::CONTENT_TYPE, MEDIA_TYPE), (header::CACHE_CONTROL, "no-store")];
         let mut response = (status, headers, body.to_string()).into_response();
+        response.extensions_mut().insert(outcome);
         if let Some(ms) = self.retry_after_ms {
             // The header takes whole seconds. Round up, so that the client does not retry too early.
             response.headers_mut().insert(header::RETRY_AFTER, HeaderValue::from(ms.div_ceil(1_000).max(1)));

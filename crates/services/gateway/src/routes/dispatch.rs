@@ -11,6 +11,8 @@ use crate::access::admission::{Admission, Arrival, RequestPermit};
 use crate::access::known_services::KnownServices;
 use crate::access::limits::Limits;
 use crate::access::tokens::Authenticator;
+use crate::meters::Meters;
+use crate::player_meters::{Measurement, PlayerMeters, RequestKind, RequestOutcome};
 use crate::protocol::problem::{Kind, Problem};
 use crate::server::http::{ClientAddr, Handler, close_after, is_long_poll};
 use crate::submission::http_commands::HttpCommands;
@@ -34,6 +36,7 @@ pub struct Dispatcher {
     pub known_services: Arc<KnownServices>,
     pub admission: Arc<Admission>,
     pub requests: metrics::Counter,
+    pub players: PlayerMeters,
     pub commands: Arc<HttpCommands>,
     pub router: Router,
     pub readiness: Arc<dyn Readiness>,
@@ -65,7 +68,7 @@ impl Dispatcher {
         api: &ApiParts,
         admission: Arc<Admission>,
         readiness: Arc<dyn Readiness>,
-        requests: metrics::Counter,
+        meters: &Meters,
         settings: watch::Receiver<ReloadableSettings>,
     ) -> Self {
         let elsewhere = async || Problem::new(Kind::NoSuchPath, "a WebSocket serves no such route: use HTTP");
@@ -75,7 +78,8 @@ impl Dispatcher {
             limits: api.limits.clone(),
             known_services: Arc::default(),
             admission,
-            requests,
+            requests: meters.requests.clone(),
+            players: meters.socket.clone(),
             commands: api.commands.clone(),
             router: routes.fallback(elsewhere).method_not_allowed_fallback(elsewhere),
             readiness,
@@ -94,12 +98,17 @@ impl Dispatcher {
         let caller = ClientAddr(self.limits.rates.caller(peer.0, request.headers()));
         let command = FieldCommand::of(&request);
         let is_service = command.is_none() && self.known_services.recognizes(&self.auth, request.headers());
+        let measurement = if is_service { None } else { measure(&self.players, &request) };
+        let record = move |response: &Response| measurement.map_or((), |it| it.end(outcome(response)));
         let permit = match self.admit(&mut request, (!is_service).then_some(caller)) {
             Ok(permit) => permit,
-            Err(problem) => return Box::pin(ready(problem.into_response())),
+            Err(problem) => return Box::pin(ready(problem.into_response()).inspect(record)),
         };
 
-        let release = |_: &Response| drop(permit);
+        let release = |response: &Response| {
+            drop(permit);
+            record(response);
+        };
         match command {
             Some(command) => Box::pin(command.respond(&self.commands, request).inspect(release)),
             None => Box::pin(self.router.respond(request, caller).inspect(release)),
@@ -129,6 +138,28 @@ impl Dispatcher {
         let read = reader.map(|reader| self.limits.begin_read(reader)).transpose()?;
         Ok(Some(Permits { _request: self.admission.begin_request(), _read: read }))
     }
+}
+
+/// Begins to measure a request, unless it is an operator's, or opens a WebSocket, whose `hello` is measured.
+pub(super) fn measure(meters: &PlayerMeters, request: &Request) -> Option<Measurement> {
+    let path = request.uri().path().strip_prefix("/v1/")?;
+    let is_read = request.method().is_safe();
+    let kind = match path.split_once('/').unwrap_or((path, "")) {
+        ("ws" | "cluster" | "audit" | "accounts" | "tokens", _) => return None,
+        ("events", _) if is_long_poll(request.uri()) => return Some(meters.begin_long_poll()),
+        ("events" | "history" | "rankings", _) => RequestKind::History,
+        ("players", rest) if rest.ends_with("/inbox") => RequestKind::History,
+        _ if is_read => RequestKind::Read,
+        ("players", "") | ("logins", _) => RequestKind::Entry,
+        ("calls", _) => RequestKind::Call,
+        _ => RequestKind::Command,
+    };
+    Some(meters.begin(kind))
+}
+
+/// A response names its outcome if its status does not tell it.
+fn outcome(response: &Response) -> RequestOutcome {
+    response.extensions().get().copied().unwrap_or_else(|| RequestOutcome::of_status(response.status().as_u16()))
 }
 
 /// `None` for a WebSocket, which is judged by its `hello`, for the routes that operators need during an overload, and for a service's reads.

@@ -22,7 +22,9 @@ pub mod operator_auth;
 mod pages;
 pub mod socket;
 
+use crate::player_meters::{PlayerMeters, RequestOutcome};
 use crate::server::http::{Service, at_capacity_routes, timed_out_routes, with_fallbacks};
+use axum::extract::Request;
 use axum::middleware::from_fn_with_state;
 use axum::{Extension, Router};
 pub use dispatch::Dispatcher;
@@ -30,7 +32,7 @@ use health::Readiness;
 use metrics::MetricsSource;
 use middleware::Cors;
 use std::sync::Arc;
-use tower::util::option_layer;
+use tower::util::{MapRequestLayer, option_layer};
 
 /// The address on which routes are served.
 #[derive(Clone, Copy)]
@@ -45,7 +47,7 @@ pub enum Listener {
 pub struct Routes {
     pub api: api::ApiParts,
     pub sockets: Arc<socket::SocketState>,
-    /// That of the sockets' requests. A listener's differs in its routes and in CORS.
+    /// That of the sockets' requests. A listener's differs in its routes, its meters and CORS.
     pub dispatcher: Dispatcher,
     pub metrics: Arc<dyn MetricsSource>,
     /// Whether pages may connect to other gateways.
@@ -69,14 +71,23 @@ impl Routes {
         let router = with_fallbacks(monitoring.merge(pages).merge(api))
             .layer(middleware::compression(middleware::FAST_COMPRESSION));
 
-        let (router, cors) = match listener {
-            Listener::Public => (router, Some(Cors::new(self.dispatcher.settings.clone()))),
-            Listener::Admin => (router.layer(Extension(operator_auth::AdminListener)), None),
+        let (router, players, cors) = match listener {
+            Listener::Public => {
+                (router, self.sockets.meters.http.clone(), Some(Cors::new(self.dispatcher.settings.clone())))
+            }
+            Listener::Admin => (router.layer(Extension(operator_auth::AdminListener)), PlayerMeters::noop(), None),
         };
         let cors_layer = option_layer(cors.as_ref().map(Cors::layer));
+        let meters = players.clone();
+        let count_refusal = MapRequestLayer::new(move |request: Request| {
+            if let Some(measurement) = dispatch::measure(&meters, &request) {
+                measurement.end(RequestOutcome::Overloaded);
+            }
+            request
+        });
         Service {
-            routes: Arc::new(Dispatcher { router, cors, ..self.dispatcher.clone() }),
-            at_capacity: at_capacity_routes().layer(cors_layer.clone()),
+            routes: Arc::new(Dispatcher { players, router, cors, ..self.dispatcher.clone() }),
+            at_capacity: at_capacity_routes().layer(count_refusal).layer(cors_layer.clone()),
             timed_out: timed_out_routes().layer(cors_layer),
             slow_log: self.sockets.slow_log.clone(),
         }

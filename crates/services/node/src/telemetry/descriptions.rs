@@ -79,6 +79,8 @@ pub fn describe() {
     describe_counter!("icefarm_gateway_shed_total", Unit::Count, "Newcomers and requests turned away in an overload");
     describe_gauge!("icefarm_gateway_lag_seconds", Unit::Seconds, "How long the gateway's tasks wait until they run");
     describe_counter!("icefarm_gateway_requests_total", Unit::Count, "Requests to the API");
+    describe_counter!("icefarm_gateway_player_requests_total", Unit::Count, "Players' requests, by how they ended");
+    describe_histogram!("icefarm_gateway_player_request_seconds", Unit::Seconds, "Time to answer a player's request");
     describe_counter!("icefarm_gateway_limited_total", Unit::Count, "Requests and commands refused by rate limits");
     describe_counter!(
         "icefarm_gateway_connections_refused_total",

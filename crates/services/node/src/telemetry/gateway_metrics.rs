@@ -1,7 +1,7 @@
 //! The metrics of a gateway, inside a node or alone.
 
 use super::{describe_process, float, process, recorder};
-use gateway::{AuditMeters, Meters, MetricsSource, Rendering, SlaMeters, ViewMeters};
+use gateway::{AuditMeters, Meters, MetricsSource, PlayerMeters, Rendering, SlaMeters, ViewMeters};
 use metrics::{Gauge, counter, gauge, histogram, with_local_recorder};
 use metrics_exporter_prometheus::PrometheusHandle;
 use metrics_exporter_prometheus::PrometheusRecorder;
@@ -25,6 +25,8 @@ pub(super) fn meters(has_certificate: bool) -> Meters {
         game_server: histogram!("icefarm_game_server_seconds"),
         game_server_failures: counter!("icefarm_game_server_failures_total"),
         requests: counter!("icefarm_gateway_requests_total"),
+        http: player_meters("http"),
+        socket: player_meters("socket"),
         limited: counter!("icefarm_gateway_limited_total"),
         refused: counter!("icefarm_gateway_connections_refused_total"),
         slas: SlaMeters::new(|rank| counter!("icefarm_sla_reads_total", "rank" => rank)),
@@ -33,6 +35,14 @@ pub(super) fn meters(has_certificate: bool) -> Meters {
         lag: gauge!("icefarm_gateway_lag_seconds"),
         certificate: if has_certificate { gauge!("icefarm_certificate_expiry_seconds") } else { Gauge::noop() },
     }
+}
+
+fn player_meters(transport: &'static str) -> PlayerMeters {
+    let requests = |kind: &'static str, outcome: &'static str| counter!("icefarm_gateway_player_requests_total", "kind" => kind, "transport" => transport, "outcome" => outcome);
+    PlayerMeters::new(
+        requests,
+        |kind| histogram!("icefarm_gateway_player_request_seconds", "kind" => kind, "transport" => transport),
+    )
 }
 
 /// Only a node's gateway audits reads.

@@ -49,6 +49,8 @@ const DURATION_BUCKETS: [f64; 13] = [1e-5, 3e-5, 1e-4, 3e-4, 1e-3, 3e-3, 1e-2, 3
 const DELIVERY_BUCKETS: [f64; 13] = [0.002, 0.005, 0.01, 0.02, 0.03, 0.04, 0.05, 0.075, 0.1, 0.15, 0.3, 1.0, 10.0];
 /// Upper bounds of how long commands take.
 const COMMAND_BUCKETS: [f64; 14] = [5e-4, 1e-3, 2e-3, 3e-3, 5e-3, 0.01, 0.02, 0.03, 0.05, 0.1, 0.3, 1.0, 3.0, 10.0];
+/// Upper bounds of how long players wait. A request that takes more than 2 s counts as slow.
+const PLAYER_BUCKETS: [f64; 11] = [1e-3, 3e-3, 0.01, 0.03, 0.1, 0.3, 1.0, 2.0, 3.0, 5.0, 10.0];
 /// Upper bounds of counts.
 const COUNT_BUCKETS: [f64; 12] = [1.0, 2.0, 4.0, 8.0, 16.0, 32.0, 64.0, 128.0, 256.0, 512.0, 1_024.0, 4_096.0];
 /// The maximum number of queued scrapes; further ones fail.
@@ -371,6 +373,8 @@ fn recorder() -> PrometheusRecorder {
     let builder = builder.and_then(|builder| builder.set_buckets_for_metric(game_server, &COMMAND_BUCKETS));
     let commands = Matcher::Full("icefarm_command_seconds".to_owned());
     let builder = builder.and_then(|builder| builder.set_buckets_for_metric(commands, &COMMAND_BUCKETS));
+    let players = Matcher::Full("icefarm_gateway_player_request_seconds".to_owned());
+    let builder = builder.and_then(|builder| builder.set_buckets_for_metric(players, &PLAYER_BUCKETS));
     builder.expect("there are buckets").build_recorder()
 }
 

@@ -5,6 +5,7 @@ use super::responses::{CommonErrors, PlayerErrors, no_store, refused};
 use super::session::ClientSession;
 use super::state::ApiState;
 use crate::cluster::commands;
+use crate::player_meters::RequestOutcome;
 use crate::protocol::problem::{Details, Problem};
 use crate::submission::guards::Decided;
 use crate::submission::http_commands::HttpCommands;
@@ -151,7 +152,13 @@ async fn submit_each(
 
     let receipts: Vec<_> = decided.iter().flat_map(|it| commands::receipts(&it.result)).copied().collect();
     let answer = api_json::Each::new(decided.iter().map(|it| (&it.result, it.message.as_deref())), &rules);
-    Ok(session.attach(no_store(StatusCode::OK, &answer), &receipts))
+    let mut response = no_store(StatusCode::OK, &answer);
+
+    // The status is 200 whatever became of the fields, so the metrics need to be told of a failure.
+    if let Some(error) = decided.into_iter().find_map(|it| it.result.err().filter(client::Error::is_transient)) {
+        response.extensions_mut().insert::<RequestOutcome>(Problem::from(error).outcome());
+    }
+    Ok(session.attach(response, &receipts))
 }
 
 /// The key of the fields in a body that names many.

@@ -1,8 +1,9 @@
 //! Validates and submits the commands of one WebSocket message, and passes their answers back to the session.
 
 use super::connection::Connection;
-use super::events::{Completion, Events};
+use super::events::{Completion, Events, Promise};
 use crate::cluster::{commands, idempotency};
+use crate::player_meters::RequestKind;
 use crate::protocol::messages::{Each, FromGateway, Outcome};
 use crate::protocol::problem::Problem;
 use crate::server::log_context::LogContext;
@@ -13,7 +14,6 @@ use futures_util::FutureExt;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 use wire::{ClientId, RequestNo};
 use world::{Command, FieldId, RuleBook, Verb};
@@ -78,22 +78,24 @@ impl CommandBatch {
         if let [(_, first), _, ..] = &all[..]
             && (first.verb() == Some(Verb::Buy) || self.is_batched(first))
         {
-            let answers = all.iter().map(|_| Some(events.promise())).collect();
+            let answers =
+                all.iter().map(|_| Some(events.promise(self.connection.measure(RequestKind::Command)))).collect();
             tokio::spawn(LogContext::inherit(self.run_together(id, all, answers)));
             return;
         }
         for (nth, (number, command)) in (0..).zip(all) {
             let (batch, id) = (self.clone(), id.wrapping_add(nth));
+            let measurement = self.connection.measure(RequestKind::Command);
             // A task of its own would be a large part of what a simple command costs the gateway.
             let is_plain = self.rules.mechanics.logic.guard(&command).is_none();
             match is_plain.then(|| self.player.try_submit(&self.submission(number, command.clone()))).flatten() {
                 Some(started) => {
                     let started = started.map(|result| Decided { result, message: None });
-                    events.add_request(
-                        async move { batch.complete(id, number, &command, Timing::of(pin!(started)).await) },
-                    );
+                    events.add_request(measurement, async move {
+                        batch.complete(id, number, &command, Timing::of(pin!(started)).await)
+                    });
                 }
-                None => events.spawn(batch.run(id, number, command, None)),
+                None => events.spawn(measurement, batch.run(id, number, command, None)),
             }
         }
     }
@@ -107,12 +109,7 @@ impl CommandBatch {
     }
 
     /// A batched guard is asked once. Purchases draw on one wallet, so they are submitted in the rounds that the SDK plans.
-    async fn run_together(
-        self,
-        id: u32,
-        all: Vec<(RequestNo, Command)>,
-        mut answers: Vec<Option<oneshot::Sender<Completion>>>,
-    ) {
+    async fn run_together(self, id: u32, all: Vec<(RequestNo, Command)>, mut answers: Vec<Option<Promise>>) {
         let batched: Vec<&Command> = all.iter().map(|(_, command)| command).filter(|it| self.is_batched(it)).collect();
         let game_server = &self.connection.shared.game_server;
         let rulings = guards::consult_all(game_server, &self.rules, self.player.name(), &batched).await;
@@ -122,11 +119,10 @@ impl CommandBatch {
         for round in self.player.share_out(&mut commands).await {
             let run = |nth: usize| {
                 let (id, answer) = (id.wrapping_add(u32::try_from(nth).unwrap_or(u32::MAX)), answers[nth].take()?);
-                // If the client has disconnected, it will retry.
                 Some(
                     self.clone()
                         .run(id, numbers[nth], commands[nth].command().clone(), rulings.get(nth).cloned())
-                        .map(|completion| _ = answer.send(completion)),
+                        .map(|completion| answer.keep(completion)),
                 )
             };
             round.into_iter().filter_map(run).collect::<JoinSet<()>>().join_all().await;

@@ -2,6 +2,7 @@
 
 use super::allowance::Allowance;
 use super::state::SocketState;
+use crate::player_meters::{Measurement, RequestKind};
 use crate::protocol::problem::{Kind, Problem};
 use crate::server::http::ClientAddr;
 use client::{Client, Player};
@@ -25,6 +26,10 @@ pub struct Connection {
 }
 
 impl Connection {
+    pub fn measure(&self, kind: RequestKind) -> Measurement {
+        self.shared.meters.socket.begin(kind)
+    }
+
     pub fn require_player(&self) -> Result<&(Player, ClientId), Problem> {
         let hint = "send a token with `hello`: `POST /v1/players` gives a new player one";
         self.player.as_ref().ok_or_else(|| Problem::new(Kind::NoToken, hint))

@@ -5,7 +5,8 @@
 use super::allowance::exceeded;
 use super::close::Close;
 use super::wake_flag::WakeFlag;
-use crate::protocol::messages::FromGateway;
+use crate::player_meters::{Measurement, RequestOutcome};
+use crate::protocol::messages::{FromGateway, Outcome};
 use crate::protocol::problem::Problem;
 use crate::server::log_context::LogContext;
 use futures_util::future::BoxFuture;
@@ -28,6 +29,32 @@ pub struct Completion {
     pub answer: FromGateway,
     /// The client's view must not fall behind these receipts.
     pub seen: Vec<Receipt>,
+}
+
+impl Completion {
+    fn outcome(&self) -> RequestOutcome {
+        match &self.answer {
+            FromGateway::Problem { problem, .. } => problem.outcome(),
+            FromGateway::Answer { result: Outcome::Refused(refusal), .. } => RequestOutcome::of_refusal(refusal),
+            _ => RequestOutcome::Ok,
+        }
+    }
+}
+
+/// Completes a request from another task.
+pub struct Promise {
+    session: oneshot::Sender<Completion>,
+    measurement: Measurement,
+}
+
+impl Promise {
+    /// If the client has disconnected, it will retry, and this request counts as abandoned.
+    pub fn keep(self, completion: Completion) {
+        if !self.session.is_closed() {
+            self.measurement.end(completion.outcome());
+            _ = self.session.send(completion);
+        }
+    }
 }
 
 pub enum Event {
@@ -68,8 +95,9 @@ impl Events {
     }
 
     /// Adds a request that has been submitted, and needs only to be awaited.
-    pub fn add_request(&mut self, answer: impl Future<Output = Completion> + Send + 'static) {
+    pub fn add_request(&mut self, measurement: Measurement, answer: impl Future<Output = Completion> + Send + 'static) {
         self.in_flight += 1;
+        let answer = answer.inspect(|completion| measurement.end(completion.outcome()));
         let event = answer.map(|completion| Event::Completed(Some(Box::new(completion))));
         if self.in_flight == 1 {
             self.request = Some(Box::pin(event));
@@ -79,18 +107,17 @@ impl Events {
     }
 
     /// Adds a request that another task will complete.
-    pub fn promise(&mut self) -> oneshot::Sender<Completion> {
-        let (sender, answer) = oneshot::channel();
+    pub fn promise(&mut self, measurement: Measurement) -> Promise {
+        let (session, answer) = oneshot::channel();
         self.in_flight += 1;
         self.add(answer.map(|completion| Event::Completed(completion.ok().map(Box::new))));
-        sender
+        Promise { session, measurement }
     }
 
     /// Runs a request in its own task, which outlives the session.
-    pub fn spawn(&mut self, work: impl Future<Output = Completion> + Send + 'static) {
-        let answer = self.promise();
-        // If the client has disconnected, it will retry.
-        tokio::spawn(LogContext::inherit(async move { _ = answer.send(work.await) }));
+    pub fn spawn(&mut self, measurement: Measurement, work: impl Future<Output = Completion> + Send + 'static) {
+        let promise = self.promise(measurement);
+        tokio::spawn(LogContext::inherit(work.map(|completion| promise.keep(completion))));
     }
 
     /// Serves a `request` message in its own task: the handler holds permits, so it must go on while the session waits for a slow client.
@@ -119,11 +146,13 @@ impl Events {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::player_meters::PlayerMeters;
 
     #[tokio::test]
     async fn a_request_frees_its_place_when_it_ends_even_without_an_answer() {
         let mut events = Events::default();
-        let mut promises: Vec<_> = (0..MAX_IN_FLIGHT).map(|_| events.promise()).collect();
+        let meters = PlayerMeters::noop();
+        let mut promises: Vec<_> = (0..MAX_IN_FLIGHT).map(|_| events.promise(meters.begin_long_poll())).collect();
         events.add(async { Event::IdleCheck });
         assert!(matches!(std::future::poll_fn(|cx| events.poll_next(cx)).await, Some(Event::IdleCheck)));
         assert!(events.check_room(1).is_err());

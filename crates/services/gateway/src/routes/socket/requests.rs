@@ -6,6 +6,7 @@ use super::events::{Completion, Events};
 use super::viewport;
 use crate::cluster::reads::{self, CallerRead};
 use crate::history_queries as history;
+use crate::player_meters::RequestKind;
 use crate::protocol::messages::{FromGateway, Outcome, ReadEvents, ReadField};
 use crate::protocol::problem::Problem;
 use crate::server::timing::{Label, Timing};
@@ -32,7 +33,7 @@ pub fn field(connection: &Arc<Connection>, events: &mut Events, request: &ReadFi
     let options = viewport::level(request.read.as_deref())?.map_or_else(ReadOptions::usual, ReadOptions::at);
     let consistency = reads::consistency(options, request.sla.as_deref())?;
     let reader = connection.clone();
-    spawn_read(connection, events, async move {
+    spawn_read(connection, events, RequestKind::Read, async move {
         let Connection { shared, client, seen_at_hello, .. } = &*reader;
         let query = client::Read::Field(field);
         let caller = CallerRead { client, meters: &shared.cluster.slas, session: Some(seen_at_hello), query };
@@ -54,7 +55,7 @@ pub fn cheer(connection: &Connection, events: &mut Events, id: u32, (x, y): (u32
     let (player, _) = connection.require_player()?.clone();
     connection.shared.limits.charge_commands(player.name(), 1)?;
     let field = FieldId::new(x, y).map_err(Problem::bad_request)?;
-    spawn_read(connection, events, async move {
+    spawn_read(connection, events, RequestKind::Command, async move {
         let answer = |cheered| FromGateway::Cheered { id, result: api_json::Cheered::new(field, &cheered) };
         completion(id, player.cheer(field).await.map(answer).map_err(Problem::from))
     })
@@ -66,7 +67,7 @@ pub fn cheers(connection: &Connection, events: &mut Events, id: u32, area: Area)
     connection.allowance.cheer_reads.take(1).map_err(exceeded)?;
     let rect = rect(area)?;
     let client = connection.client.clone();
-    spawn_read(connection, events, async move {
+    spawn_read(connection, events, RequestKind::Read, async move {
         let read = client.cheers(rect, ReadOptions::eventual()).await.map_err(Problem::from);
         let result = read.map(|(counts, receipts)| api_json::CheersAnswer::new(&counts, &receipts));
         completion(id, result.map(|result| FromGateway::Cheers { id, result }))
@@ -87,6 +88,12 @@ pub fn feed(
     events.check_room(1)?;
 
     let id = request.id;
+    let is_long_poll = request.wait_ms.is_some_and(|ms| ms > 0);
+    let measurement = if is_long_poll {
+        connection.shared.meters.socket.begin_long_poll()
+    } else {
+        connection.measure(RequestKind::History)
+    };
     let read = async move {
         let _permit = permit;
         let Connection { shared, caller, .. } = &*connection;
@@ -106,7 +113,7 @@ pub fn feed(
         Ok(FromGateway::Events { id, result: shared.queries.page(*caller, token.as_ref(), query, false).await? })
     };
     // Long polls have a pool of their own, so this takes nothing from the caller's share of the reads.
-    events.spawn(read.map(move |result| completion(id, result)));
+    events.spawn(measurement, read.map(move |result| completion(id, result)));
     Ok(())
 }
 
@@ -114,11 +121,12 @@ pub fn feed(
 fn spawn_read(
     connection: &Connection,
     events: &mut Events,
+    kind: RequestKind,
     work: impl Future<Output = Completion> + Send + 'static,
 ) -> Result<(), Problem> {
     events.check_room(1)?;
     let permit = connection.shared.limits.begin_read(connection.caller)?;
-    events.spawn(work.inspect(|_| drop(permit)));
+    events.spawn(connection.measure(kind), work.inspect(|_| drop(permit)));
     Ok(())
 }
 

@@ -19,8 +19,9 @@ use crate::cluster::areas::Area;
 use crate::cluster::peer_gateways::PeerGateways;
 use crate::cluster::{commands, idempotency};
 use crate::handover::Handover;
+use crate::player_meters::{RequestKind, RequestOutcome};
 use crate::protocol::messages::{
-    AREAS, Command, Each, FEATURES, FOLLOWS, FromGateway, PROTOCOL, Pushed, ToGateway, Welcome,
+    AREAS, Command, Each, FEATURES, FOLLOWS, FromGateway, Hello, PROTOCOL, Pushed, ToGateway, Welcome,
 };
 use crate::protocol::problem::Problem;
 use crate::server::http::ClientAddr;
@@ -122,6 +123,23 @@ async fn handshake(
         hello = hello::read(socket) => hello?,
         () = greeting.revoked() => return Err(Close::displaced("sockets")),
     };
+
+    let measurement = shared.meters.socket.begin(RequestKind::Entry);
+    let welcomed = welcome(socket, shared, viewer, (from, area), greeting, &hello).await;
+    let problem = welcomed.as_ref().err().and_then(|close| close.problem.as_ref());
+    measurement.end(problem.map_or(RequestOutcome::Ok, Problem::outcome));
+    welcomed
+}
+
+/// Admits the client that has sent `hello`, and queues its `welcome`.
+async fn welcome(
+    socket: &mut Socket,
+    shared: &Arc<SocketState>,
+    viewer: ViewerId,
+    (from, area): (ClientAddr, Option<Area>),
+    greeting: Permit,
+    hello: &Hello,
+) -> Result<(Box<Session>, Permit), Close> {
     // Released clients do not send `resumes`.
     let is_resuming = !hello.moves && (hello.resumes || !hello.seen.is_empty());
     let arrival = if is_resuming { Arrival::Resuming } else { Arrival::Newcomer };
@@ -193,7 +211,7 @@ async fn handshake(
     };
     let connection = Arc::new(connection);
 
-    let viewport = Viewport::join(&connection, viewer, &hello, rules.version).await;
+    let viewport = Viewport::join(&connection, viewer, hello, rules.version).await;
     let follows = Follows::from_hello(&connection, &hello.follows).await;
     let session =
         Session { connection, credential, viewport, follows, events, last_command: Instant::now(), malformed: 0 };
@@ -258,7 +276,15 @@ impl Session {
             credential.check_expiry().map_err(Close::unauthenticated)?;
         }
         let reply = match decode(&bytes) {
-            Ok(decoded) => self.handle(decoded, socket.last_received()).await,
+            Ok(decoded) => {
+                let kind = measured_kind(&decoded);
+                let reply = self.handle(decoded, socket.last_received()).await;
+                // A request that was admitted is measured where it runs.
+                if let (Some(kind), Some(FromGateway::Problem { problem, .. })) = (kind, &reply) {
+                    self.connection.measure(kind).end(problem.outcome());
+                }
+                reply
+            }
             Err(problem) => {
                 self.malformed += 1;
                 if self.malformed >= MAX_MALFORMED {
@@ -353,6 +379,24 @@ impl Session {
         command_batch::submit(&self.connection, each, now - self.last_command, &mut self.events)?;
         self.last_command = now;
         Ok(())
+    }
+}
+
+/// `None` for a message that only manages the connection or its subscriptions.
+fn measured_kind(message: &ToGateway) -> Option<RequestKind> {
+    match message {
+        ToGateway::Command(_) | ToGateway::Each(_) | ToGateway::Cheer { .. } => Some(RequestKind::Command),
+        ToGateway::Request(request) if request.method.as_deref().is_some_and(|method| method != "GET") => {
+            Some(RequestKind::Command)
+        }
+        ToGateway::Request(_) | ToGateway::Field(_) | ToGateway::Cheers { .. } => Some(RequestKind::Read),
+        ToGateway::Events(_) => Some(RequestKind::History),
+        ToGateway::Hello(_)
+        | ToGateway::Ping { .. }
+        | ToGateway::Look(_)
+        | ToGateway::Follow(_)
+        | ToGateway::Listen(_)
+        | ToGateway::Unlisten { .. } => None,
     }
 }
 
