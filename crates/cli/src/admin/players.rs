@@ -197,7 +197,9 @@ fn unknown(name: PlayerName) -> Failure {
 }
 
 async fn resolve(session: &Session<'_>, action: &str, name: PlayerName) -> Result<PlayerName, Failure> {
-    let player = names::find_account(&session.client, name).await.map_err(|error| session.explain(action, &error))?;
+    let service = session.client.service();
+    let found = names::find_account(&session.client, name, |name| service.account(name)).await;
+    let player = found.map_err(|error| session.explain(action, &error))?;
     player.ok_or_else(|| unknown(name))
 }
 

@@ -93,7 +93,7 @@ async fn player_as(client: &Client, typed: PlayerName) -> Result<PlayerName, Fai
         let name = names::validate(typed.as_str()).unwrap_or(typed);
         names::reserve(client, name).await.map(|is_free| is_free.then_some(name))
     };
-    let found = tokio::time::timeout(NAME_TIMEOUT, look_up).await.ok().and_then(Result::<_, Error>::ok);
+    let found = tokio::time::timeout(NAME_TIMEOUT, look_up).await.ok().and_then(Result::<_, client::Failure>::ok);
     found.unwrap_or(Some(typed)).ok_or_else(|| {
         Failure::new(Exit::Rejected, format!("--as {typed}: another player has a name that looks the same"))
             .hint("choose another name")

@@ -49,6 +49,7 @@
 //! randomised from the seed given to [`ClientProto::new`], so the same calls give the same results.
 
 mod api;
+mod cluster;
 mod details;
 mod nodes;
 mod operations;
@@ -70,6 +71,7 @@ mod timers;
 mod window;
 
 pub use api::{Applied, Failure, Given, OpId, Read, Reason, StartError, Success};
+pub use cluster::{Answered, Cluster, mismatched_answer};
 pub use details::{Delay, Details, SlaCounts, SlaResult};
 pub use nodes::WelcomeError;
 pub use options::Options;

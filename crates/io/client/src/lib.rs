@@ -14,6 +14,7 @@
 mod batched_calls;
 mod channels;
 mod client;
+mod cluster;
 mod connection;
 mod direct;
 mod document_list;
@@ -49,6 +50,8 @@ pub use client_proto::{
 #[doc(hidden)]
 pub use client_proto::{ChunkUpdate, Delay, Freshness, Notice, Now, TilesUpdate};
 pub use client_proto::{ShardStatus, Shards};
+#[doc(hidden)]
+pub use client_proto::{Cluster, Failure};
 #[doc(hidden)]
 pub use direct::Unanswered;
 pub use documents::{ChangeReply, DocumentRead};

@@ -97,5 +97,5 @@ impl Player {
 
 /// The error for an answer that does not fit the request.
 pub(crate) fn mismatched_answer() -> Error {
-    Error::Invalid { reason: "a node's answer does not match the question: use builds of the same version".into() }
+    client_proto::mismatched_answer().into()
 }

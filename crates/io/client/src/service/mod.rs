@@ -18,7 +18,7 @@ use actions::{
     AccessChange, Action, ActionOutcome, ActionRejection, ActionRequest, Actor, Binding, BindingId, KeyedCommand,
 };
 use auth::SignedToken;
-use client_proto::{Read, Success};
+use client_proto::{Cluster, Read, Success};
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 use wire::accounts::{FirstLogin, Issued, TokenAsk};
@@ -282,18 +282,13 @@ impl Service {
     /// Binds `id` unless it is bound, and returns the binding in force.
     #[doc(hidden)]
     pub async fn bind(&self, id: BindingId, binding: Binding) -> Result<Binding, Error> {
-        // A binding is idempotent and not audited, so it needs no key of its own.
-        let (outcome, ..) = self.act_with_key(Action::Bind(id, binding), "-".to_owned()).await?;
-        if let ActionOutcome::Bound(first) = outcome { Ok(first) } else { Err(mismatched_answer()) }
+        Ok(<dyn Cluster>::bind(&self.client, id, binding).await?)
     }
 
     /// Whom `id` belongs to.
     #[doc(hidden)]
     pub async fn binding(&self, id: BindingId) -> Result<Option<Binding>, Error> {
-        let RecordReply::Binding(binding) = self.record(RecordQuery::Binding(id)).await? else {
-            return Err(mismatched_answer());
-        };
-        Ok(binding)
+        Ok(<dyn Cluster>::binding(&self.client, id).await?)
     }
 
     pub(crate) async fn record(&self, query: RecordQuery) -> Result<RecordReply, Error> {

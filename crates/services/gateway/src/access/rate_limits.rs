@@ -81,9 +81,9 @@ impl RateLimits {
         self.current().settings.accounts.registrations_per_hour.is_some()
     }
 
-    /// Charges an address for a new player.
-    pub fn registration(&self, from: IpAddr) -> Result<(), Problem> {
-        self.current().registrations.take(&network(from), 1).map_err(Problem::too_many_registrations)
+    /// Charges an address for a new player. Fails with the milliseconds until it may register again.
+    pub fn registration(&self, from: IpAddr) -> Result<(), u64> {
+        self.current().registrations.take(&network(from), 1)
     }
 
     /// The address of the caller, which may be behind a proxy.

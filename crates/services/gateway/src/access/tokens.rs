@@ -7,14 +7,12 @@ use auth::{Gate, SignedToken, Subject, Token, TokenDetails, TokenError, Verified
 use axum::http::{HeaderMap, header};
 use boot_time::Instant;
 use client::Redaction;
+use gateway_proto::Holder;
 use placement::ClusterId;
 use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 use tokio::sync::watch;
 use world::{Account, Millis, PlayerName};
-
-/// What a player's credentials name: the player, the account and the generation.
-pub type Holder = (PlayerName, Account, u64);
 
 /// Verifies tokens, and issues those of players.
 #[derive(Debug)]

@@ -3,31 +3,22 @@
 //! A credential never yields more than it has: a token that expires gets only tokens that expire no later, and no recovery code.
 
 use super::Accounts;
-use crate::access::tokens::{Holder, now};
+use super::request::Request;
+use crate::access::tokens::now;
 use crate::protocol::problem::{Kind, Problem};
 use actions::AccessChange;
 use auth::{TokenError, Verified};
-use client::{Applied, Error, ReadOptions};
-use std::time::Duration;
-use tokio::time::timeout;
+use client::ReadOptions;
+use gateway_proto::Holder;
+use gateway_proto::registration::account_after_write;
 use wire::Receipt;
 use wire::accounts::Issued;
-use world::standing::Terms;
-use world::{Account, Command, FeatureLevel, Millis, Outcome, PlayerName, PlayerView, Standing};
+use world::{Command, FeatureLevel, Millis, Outcome, PlayerName, PlayerView, Standing};
 use xxhash_rust::xxh3::xxh3_64;
 
-/// After this time, this node's copy of the access list serves. Logins thereby go on while the list's shard is unavailable.
-const STANDING_TIMEOUT: Duration = Duration::from_secs(1);
-
-/// A player's standing. A stale one is safe: it only yields credentials that are revoked once this node has caught up.
+/// A player's [standing](gateway_proto::standing::read).
 pub async fn standing(accounts: &Accounts, player: PlayerName) -> Result<Standing, Problem> {
-    let read = timeout(STANDING_TIMEOUT, accounts.cluster.client()?.service().standing(player)).await;
-    let local = accounts.auth.gate.standing(player);
-    let Ok(Ok(read)) = read else { return Ok(local) };
-
-    // After a recovery, the copy may have a revocation that the shard has lost.
-    let later = if local.generation > read.generation { local } else { read };
-    Ok(Standing { generation: later.generation, terms: Terms { removal: later.terms.removal, ..read.terms }, ..read })
+    Ok(gateway_proto::standing::read(&Request::new(accounts, None)?, player).await)
 }
 
 /// The holder of the current credentials of a registered player who may play.
@@ -37,15 +28,6 @@ pub async fn holder(accounts: &Accounts, player: PlayerName) -> Result<Option<Ho
     let standing = standing?;
     TokenError::check_standing(player, standing.generation, standing)?;
     Ok(account?.map(|account| (player, account, standing.generation)))
-}
-
-/// The account that a registration has made or found. A failure must not claim that the registration had no effect.
-pub async fn account_after_write(accounts: &Accounts, player: PlayerName) -> Result<Account, Problem> {
-    let mut found = accounts.cluster.client()?.account(player).await;
-    if let Err(Error::Unavailable { applied, .. }) = &mut found {
-        *applied = Applied::Unknown;
-    }
-    found?.ok_or_else(Problem::unexpected_answer)
 }
 
 /// Signs credentials for a caller whose own credential is valid until `limit`.
@@ -94,7 +76,7 @@ pub async fn renew(accounts: &Accounts, player: PlayerName, token: &Verified) ->
     // This node may have accepted the token only because its copy of the access list lags.
     TokenError::check_standing(player, token.generation, standing)?;
     let registered = client.player(player.as_str())?.submit(Command::Register).await?;
-    let holder = (player, account_after_write(accounts, player).await?, token.generation);
+    let holder = (player, account_after_write(&client, player).await?, token.generation);
     let Outcome::Registered { player, new } = registered.outcome else { return Err(Problem::unexpected_answer()) };
 
     // A recovery meanwhile may have given the name to somebody else.

@@ -1,22 +1,20 @@
 //! Enters a player by an external identity: a subject at an `OpenID` Connect provider, or an id at the studio.
 
-use super::first_login::{Intent, Progress};
-use super::local_names::LocalNames;
-use super::{Accounts, credentials, identities, notes, registration};
+use super::request::Request;
+use super::{Accounts, credentials, notes};
 use crate::access::tokens::now;
 use crate::protocol::problem::{Kind, Problem};
 use crate::server::http::ClientAddr;
-use actions::{ActionRejection, BindingId, Link};
+use actions::{BindingId, Link};
 use auth::identity::STUDIO;
 use auth::{Permission, TokenError, Verified};
+use gateway_proto::logins::{self, Entered, First};
 use oidc::LoginError;
 use wire::accounts::{FirstLogin, TokenAnswer};
 use world::{Millis, PlayerName, Standing};
 
 /// The longest external id, in bytes; the same as the longest subject in `OpenID` Connect.
 const MAX_EXTERNAL_ID: usize = 255;
-/// The most intents of other logins that one login carries out.
-const MAX_INTENTS: usize = 8;
 /// An ID token has its time in whole seconds, and the estimate of the world's time may be off by half of one.
 const IAT_RESOLUTION_S: u64 = 1;
 
@@ -81,81 +79,32 @@ pub async fn enter(
     first: Option<FirstLogin>,
     proof: Proof,
 ) -> Result<(TokenAnswer, bool), Problem> {
-    let (mut from, limit) = match proof {
+    let (from, limit) = match proof {
         Proof::Service { expires } => (None, expires),
         Proof::IdToken { from, .. } => (Some(from), None),
     };
-    let service = accounts.cluster.client()?.service();
-    let to_link = match &first {
+    let request = Request::new(accounts, from)?;
+    let first = match &first {
         Some(FirstLogin::Link { token, recovery_code }) => {
-            Some(owner(accounts, token, recovery_code.as_deref()).await?)
+            let (player, generation) = owner(accounts, token, recovery_code.as_deref()).await?;
+            // The refusal must come before the link.
+            proof.check_age(accounts, generation)?;
+            Some(First::Link(player, generation))
         }
-        Some(FirstLogin::Register(_) | FirstLogin::RegisterIn { .. }) | None => None,
+        Some(FirstLogin::Register(name)) => Some(First::Register(name, None)),
+        Some(FirstLogin::RegisterIn { name, region }) => Some(First::Register(name, Some(region))),
+        None => None,
     };
-    // The refusal must come before the link.
-    to_link.map_or(Ok(()), |(_, generation)| proof.check_age(accounts, generation))?;
 
-    let mut own = to_link.map(|(player, generation)| Intent::link(player, generation));
-    let is_tagged = matches!(first, Some(FirstLogin::RegisterIn { .. }));
-    let mut is_new = false;
-    let mut is_first = false;
-    for _ in 0..=MAX_INTENTS {
-        match identities::holder(accounts, identity.id).await? {
-            Some((player, ..)) if to_link.is_some_and(|(to_link, _)| to_link != player) => {
-                return Ok((TokenAnswer::LinkedElsewhere, false));
-            }
-            Some(holder @ (.., generation)) => {
-                proof.check_age(accounts, generation)?;
-                let issued = credentials::issue(accounts, holder, is_new, limit).await?;
-                return Ok((TokenAnswer::Issued(issued), is_first));
-            }
-            None => {}
+    Ok(match logins::enter(&request, identity, first).await? {
+        Entered::Player { holder: holder @ (.., generation), is_new, is_first } => {
+            proof.check_age(accounts, generation)?;
+            (TokenAnswer::Issued(credentials::issue(accounts, holder, is_new, limit).await?), is_first)
         }
-
-        if let (None, Some(FirstLogin::Register(name))) = (own, &first) {
-            let name = names::validate(name).map_err(Problem::bad_request)?;
-            registration::charge(accounts, name, from).await?;
-            own = Some(Intent::register(name));
-        }
-        if let (None, Some(FirstLogin::RegisterIn { name, region })) = (own, &first) {
-            let base = names::validate(name).map_err(Problem::bad_request)?;
-            let Some(name) = free_name(accounts, base, region).await? else {
-                return Ok((TokenAnswer::Rejected(ActionRejection::NameTaken(base)), false));
-            };
-            registration::charge_address(accounts, from.take())?;
-            own = Some(Intent::register(name));
-        }
-
-        let intent = match own {
-            Some(own) => Some(own.propose(&service, identity).await?),
-            None => Intent::find(&service, identity).await?,
-        };
-        let Some(intent) = intent else { return Ok((TokenAnswer::NotLinked, false)) };
-
-        let is_own = own == Some(intent);
-        if !is_own && intent.drop_if_abandoned(accounts, identity).await? {
-            continue;
-        }
-        match intent.carry_out(accounts, identity).await? {
-            // Another registration was first with this tag.
-            Progress::Rejected(ActionRejection::NameTaken(_)) if is_own && is_tagged => own = None,
-            Progress::Rejected(rejection) if is_own => return Ok((TokenAnswer::Rejected(rejection), false)),
-            Progress::Rejected(_) => {}
-            progress => (is_new, is_first) = (progress == Progress::Registered, is_own),
-        }
-    }
-    Err(Problem::at_capacity("too many first logins of this identity overlap: try again"))
-}
-
-/// A tagged name that is free. It is not reserved yet, because the intent of another login may win.
-async fn free_name(accounts: &Accounts, base: PlayerName, region: &str) -> Result<Option<PlayerName>, Problem> {
-    let mut candidates = LocalNames::new(accounts, base, region).await?;
-    while let Some(name) = candidates.next().await? {
-        if !names::is_taken(&accounts.cluster.client()?, name).await? {
-            return Ok(Some(name));
-        }
-    }
-    Ok(None)
+        Entered::NotLinked => (TokenAnswer::NotLinked, false),
+        Entered::LinkedElsewhere => (TokenAnswer::LinkedElsewhere, false),
+        Entered::Rejected(rejection) => (TokenAnswer::Rejected(rejection), false),
+    })
 }
 
 /// The player whose farm the holder of `token` may link, and the token's generation. A link outlives any token, so it takes the owner.

@@ -1,9 +1,10 @@
 //! Parses players' commands and prepares them for the cluster, for both HTTP and the WebSocket.
 
-use super::idempotency::{fingerprint_all, for_key};
+use super::idempotency::fingerprint_all;
 use crate::protocol::problem::{Kind, Problem};
 use api_json::{ArgumentError, Arguments};
 use client::{Error, Given, Reply, Submission};
+use gateway_proto::keys::for_key;
 use shares::MAX_BATCH;
 use wire::{Receipt, RequestNo};
 use world::{Command, FieldId, PlayerName, RuleBook, Verb};

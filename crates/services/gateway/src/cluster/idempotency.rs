@@ -3,39 +3,18 @@
 
 use super::key_places::{KeyPlaces, RETENTION};
 use crate::protocol::problem::{Kind, Problem};
-use actions::{Binding, BindingId};
+use actions::Binding;
 use api_json::as_requested;
 use bytes::Bytes;
-use client::{Client, Error, Given, Reply};
+use client::{Client, Error, Reply};
 use foldhash::HashMap;
+use gateway_proto::keys::{for_key, hash_parts};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 use tokio::time::timeout;
 use wire::{ClientId, Envelope, RequestNo, codec};
 use world::{Bucket, Command, Deed, PlayerName};
-use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
-
-/// The request number and client id for an `Idempotency-Key`. The id depends on the command, so a reused key never returns the answer to
-/// another command.
-pub fn for_key(player: PlayerName, key: &str, command: &[u8]) -> (RequestNo, Given) {
-    let client = hash_parts(&[b"key", player.as_str().as_bytes(), key.as_bytes(), command]);
-    (RequestNo(1), Given { client, floor: RequestNo(1) })
-}
-
-/// The same for a registration, while the name's credentials have this generation.
-pub fn for_registration(name: PlayerName, key: &str, generation: u64) -> (RequestNo, Given) {
-    let mut command = fingerprint(&Command::Register).to_vec();
-    // Earlier releases add nothing, and a retry may reach either.
-    if generation > 0 {
-        command.extend(generation.to_le_bytes());
-    }
-    for_key(name, key, &command)
-}
-
-/// The id of the binding that holds the `nth` tagged name which a registration with this key has chosen.
-pub fn for_name_choice(base: PlayerName, key: &str, nth: u8) -> BindingId {
-    BindingId::Request(hash_parts(&[b"tag", base.as_bytes(), key.as_bytes(), &[nth]]).0)
-}
+use xxhash_rust::xxh3::xxh3_64;
 
 /// Detects an `Idempotency-Key` that came with another command before, at any gateway.
 #[derive(Debug)]
@@ -192,19 +171,6 @@ pub fn answers_other_command(command: &Command, answer: &Result<Reply, Error>) -
 /// The client id of one instance of a WebSocket client.
 pub fn for_instance(player: PlayerName, instance: &str) -> ClientId {
     hash_parts(&[b"page", player.as_str().as_bytes(), instance.as_bytes()])
-}
-
-/// Hashes `parts` into a client id. Gateways of all releases must derive the same id, or a retry would take effect twice.
-///
-/// The hash is not cryptographic, so two players may have the same id. Whatever is looked up by it is also looked up by its player: the
-/// nodes scope it, for example.
-fn hash_parts(parts: &[&[u8]]) -> ClientId {
-    let mut all = Vec::with_capacity(parts.iter().map(|part| 8 + part.len()).sum());
-    for part in parts {
-        all.extend_from_slice(&(part.len() as u64).to_le_bytes());
-        all.extend_from_slice(part);
-    }
-    ClientId(xxh3_128(&all))
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 //! The list is volatile. A reservation that it misses still gives way to a lookalike, and only keeps its memory.
 
 use crate::cluster::link::Link;
-use client::Error;
+use client::Failure;
 use dashmap::DashMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -38,7 +38,7 @@ impl Reservations {
             for name in self.take_due(Instant::now()) {
                 match names::release(&client, name).await {
                     // Below feature level 4, a reservation cannot be released.
-                    Ok(()) | Err(Error::Invalid { .. }) => {}
+                    Ok(()) | Err(Failure::Invalid { .. }) => {}
                     Err(_) => self.begin(name, Instant::now()),
                 }
             }

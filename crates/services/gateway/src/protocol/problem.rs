@@ -343,6 +343,12 @@ impl From<Error> for Problem {
     }
 }
 
+impl From<client::Failure> for Problem {
+    fn from(failure: client::Failure) -> Self {
+        Error::from(failure).into()
+    }
+}
+
 impl From<LoginError> for Problem {
     fn from(error: LoginError) -> Self {
         match error {

@@ -1,32 +1,22 @@
-//! Makes a player's call: asks the game server, and submits its answer as the player's numbered command.
-//!
-//! A retry asks the server again. The caller's shard remembers the first answer that it has logged, and returns that one's outcome.
-//!
-//! After a conflict, a world may have the gateway ask again. Attempt n is request n of the key's client, and begins only when the log has
-//! [`Rejection::Retry`] for the one before. Every repeat of the call walks the same chain, so at most its last link takes effect.
+//! Makes a player's call: gives [its protocol](gateway_proto::calls) the game server and the player's limits.
 
 use super::guards::Decided;
-use crate::cluster::{commands, idempotency};
+use crate::cluster::process::Process;
 use crate::game_server::{Failure, RequestKind, shortened};
 use crate::protocol::problem::{Kind, Problem};
 use crate::submission::http_commands::HttpCommands;
 use api_json::{JsonValue, escapes};
-use client::{Error, Given, Player, Reply};
+use client::{Client, Error, Reply};
+use futures_util::TryFutureExt;
+use futures_util::future::BoxFuture;
+use gateway_proto::calls::{self, Ended};
+use gateway_proto::keys::for_key;
 use serde::{Deserialize, Serialize};
 use shares::payload_cost;
-use std::time::{Duration, Instant};
-use wire::RequestNo;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use wire::CheerCounts;
 use world::change::MAX_RESULT_BYTES;
-use world::{CallAnswer, Change, Command, FeatureLevel, PlayerName, Rejection, RuleBook};
-
-/// These attempts are made whatever they take. Each further one counts against the player's rate.
-const FREE_ATTEMPTS: u32 = 9;
-const MAX_ATTEMPTS: u32 = 64;
-/// After this time, the next attempt is the last one. The response is due after 15 s.
-const RETRY_TIME: Duration = Duration::from_secs(8);
-/// The pause is random, and at most this many times as long as the attempt. So about as many rivals get through one after the other.
-const MAX_PAUSE_FACTOR: u32 = 8;
-const MAX_PAUSE: Duration = Duration::from_millis(500);
+use world::{CallAnswer, Change, Json, PlayerName, RuleBook};
 
 /// What the game server gets.
 #[derive(Serialize)]
@@ -73,116 +63,57 @@ impl Answer {
 
 /// Makes the call, which takes effect once for its `Idempotency-Key`.
 pub async fn make(http_commands: &HttpCommands, call: &Call<'_>, key: Option<&str>) -> Result<Decided, Problem> {
-    let client = http_commands.cluster.client()?;
+    let process = Process { cluster: &http_commands.cluster, client: http_commands.cluster.client()? };
+    let (client, rules) = (&process.client, &process.client.rules());
     let fingerprint = format!("call {} {}", call.name, call.arguments.0.as_str());
-    let given = key.map(|key| idempotency::for_key(call.player, key, fingerprint.as_bytes()).1);
-    let mut attempt = Attempt {
-        http_commands,
-        call,
-        rules: &client.rules(),
-        player: client.player(call.player.as_str())?,
-        given,
-        number: 1,
-        call_began: Instant::now(),
-    };
+    let key = key.map(|key| (key, fingerprint.as_bytes()));
+    let given = key.map(|(key, fingerprint)| for_key(call.player, key, fingerprint).1);
 
-    // The key is bound while the server thinks.
-    let claim = async {
-        let Some(key) = key else { return Ok(()) };
-        http_commands.idempotency_keys.claim(&client, call.player, key, fingerprint.as_bytes()).await
-    };
-    let (claimed, mut answered) = tokio::join!(claim, attempt.ask());
-    claimed?;
-
-    let mut began = attempt.call_began;
-    let mut charged = 1;
-    loop {
-        let (answer, message) = match answered {
-            Ok(answered) => answered,
-            // An earlier request with the key may have taken effect.
-            Err(failure) => return attempt.recall().await.ok_or_else(|| failure.into()),
-        };
-        // Every replica keeps the result for ten minutes, so a large one counts against the player's rate like large arguments.
-        if let Some((Some(result), _)) = answer.content()
-            && let extra @ 1.. = payload_cost(result.bytes()).saturating_sub(charged)
-        {
-            http_commands.limits.charge_commands(call.player, extra)?;
-            charged += extra;
-        }
-        let result = attempt.submit(answer).await;
-        if !matches!(result, Err(Error::Rejected(Rejection::Retry, _))) {
-            return Ok(Decided { result, message });
-        }
-
-        attempt.number += 1;
-        if let Some(decided) = attempt.recall().await {
-            return Ok(decided);
-        }
-        let longest = MAX_PAUSE.min(began.elapsed() * attempt.number.min(MAX_PAUSE_FACTOR));
-        tokio::time::sleep(longest.mul_f32(fastrand::f32())).await;
-        began = Instant::now();
-        answered = attempt.ask().await;
-    }
+    let caller = Caller { http_commands, client, rules, call, key, charged: AtomicUsize::new(1) };
+    let retries_conflicts = rules.mechanics.logic.retries_conflicts;
+    let call = calls::Call { name: call.name, player: call.player, given, retries_conflicts };
+    let Ended { result, message } = calls::make(&process, &caller, call).await?;
+    let reply = |(outcome, receipts)| Reply::new(outcome, receipts, CheerCounts::NONE);
+    Ok(Decided { result: result.map_err(Error::from).and_then(reply), message })
 }
 
-/// One link of a call's chain.
-struct Attempt<'a> {
+struct Caller<'a> {
     http_commands: &'a HttpCommands,
-    call: &'a Call<'a>,
+    client: &'a Client,
     rules: &'a RuleBook,
-    player: Player,
-    /// The client of the call's key, if it has one.
-    given: Option<Given>,
-    number: u32,
-    call_began: Instant,
+    call: &'a Call<'a>,
+    /// The `Idempotency-Key`, and the call's fingerprint.
+    key: Option<(&'a str, &'a [u8])>,
+    /// The commands that the call's results have cost the player so far.
+    charged: AtomicUsize,
 }
 
-impl Attempt<'_> {
-    async fn ask(&self) -> Result<(CallAnswer, Option<String>), Failure> {
-        let id = self
-            .given
-            .map_or_else(|| fastrand::u128(..), |given| given.client.0.wrapping_add((self.number - 1).into()));
+impl calls::Caller<Problem> for Caller<'_> {
+    fn claim_key(&self) -> BoxFuture<'_, Result<(), Problem>> {
+        Box::pin(async {
+            let Some((key, fingerprint)) = self.key else { return Ok(()) };
+            self.http_commands.idempotency_keys.claim(self.client, self.call.player, key, fingerprint).await
+        })
+    }
+
+    fn ask(&self, id: u128) -> BoxFuture<'_, Result<calls::Answer, Problem>> {
         let check = |answer: Answer| answer.check(self.rules);
-        self.http_commands.game_server.ask(RequestKind::Call, self.call.player, id, self.call, check).await
+        Box::pin(
+            self.http_commands.game_server.ask(RequestKind::Call, self.call.player, id, self.call, check).err_into(),
+        )
     }
 
-    async fn submit(&self, mut answer: CallAnswer) -> Result<Reply, Error> {
-        // A call that changes nothing has no events to name it.
-        if let CallAnswer::Done(_, change) = &mut answer
-            && *change != Change::default()
-            && self.http_commands.cluster.level() >= FeatureLevel::SIXTH
-        {
-            change.call = Some(self.call.name.into());
+    /// Every replica keeps the result for ten minutes, so a large one counts against the player's rate like large arguments.
+    fn charge_result(&self, result: &Json) -> Result<(), Problem> {
+        let cost = payload_cost(result.bytes());
+        match cost.saturating_sub(self.charged.fetch_max(cost, Ordering::Relaxed)) {
+            0 => Ok(()),
+            extra => self.http_commands.limits.charge_commands(self.call.player, extra),
         }
-
-        let answer = match answer {
-            CallAnswer::Done(result, change) if self.may_retry() => CallAnswer::Attempt(result, change),
-            last => last,
-        };
-        let numbered = self.given.map(|given| (RequestNo(self.number.into()), given));
-        self.player.submit(commands::submission(Command::Call(Box::new(answer)), numbered)).await
     }
 
-    fn may_retry(&self) -> bool {
-        let is_affordable = || {
-            self.call_began.elapsed() < RETRY_TIME
-                && self.http_commands.limits.rates.commands(self.call.player, 1).is_ok()
-        };
-        self.rules.mechanics.logic.retries_conflicts
-            && self.number < MAX_ATTEMPTS
-            && (self.number < FREE_ATTEMPTS || is_affordable())
-    }
-
-    /// Skips the attempts that the log has already. Returns the call's outcome, if one of them was the last.
-    async fn recall(&mut self) -> Option<Decided> {
-        self.given?;
-        loop {
-            match self.submit(CallAnswer::Missing).await {
-                Err(Error::Rejected(Rejection::Retry, _)) => self.number += 1,
-                Err(Error::Invalid { .. }) => return None,
-                result => return Some(Decided { result, message: None }),
-            }
-        }
+    fn charge_attempt(&self) -> bool {
+        self.http_commands.limits.rates.commands(self.call.player, 1).is_ok()
     }
 }
 

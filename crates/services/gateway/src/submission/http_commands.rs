@@ -7,6 +7,7 @@ use crate::cluster::idempotency::{self, IdempotencyKeys};
 use crate::cluster::{Cluster, commands};
 use crate::game_server::GameServer;
 use crate::protocol::problem::Problem;
+use gateway_proto::keys::for_key;
 use std::sync::Arc;
 use world::{Command, PlayerName};
 
@@ -31,7 +32,7 @@ impl HttpCommands {
         let Some(key) = key else { return Ok(None) };
         let fingerprint = idempotency::fingerprint(requested);
         self.idempotency_keys.claim(client, player, key, &fingerprint).await?;
-        Ok(Some(idempotency::for_key(player, key, &fingerprint)))
+        Ok(Some(for_key(player, key, &fingerprint)))
     }
 
     /// Submits a command, which takes effect once for its `Idempotency-Key`. Fails if the key came with another command before.

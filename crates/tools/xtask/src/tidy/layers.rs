@@ -7,7 +7,7 @@ use super::tree::{Member, Tree};
 pub enum Kind {
     /// No clock, no OS randomness, no tokio: values in, values out.
     Pure,
-    /// Also deterministic, but built on `storage`: the simulator, and the archiver and the history that it runs.
+    /// Also deterministic, but built on `storage` or on further libraries: the simulator, and the services that it runs.
     Deterministic,
     /// Does I/O.
     Io,
@@ -56,7 +56,8 @@ pub const LAYERS: &[Layer] = &[
         Io,
         "world actions intershard land paxos placement wire client-proto transport auth client",
     ),
-    layer("names", Io, "world actions wire client"),
+    layer("names", Deterministic, "world actions wire client-proto"),
+    layer("gateway-proto", Deterministic, "world actions wire client-proto names"),
     layer("api-json", Io, "world actions paxos placement wire client"),
     layer("outbound", Io, "world transport"),
     layer("history-postgres", Io, "world land paxos placement wire storage archive history outbound"),
@@ -68,7 +69,7 @@ pub const LAYERS: &[Layer] = &[
     layer(
         "gateway",
         Io,
-        "world actions pacing paxos placement wire transport auth consistency-audit client api-json names outbound shares settings oidc live-views",
+        "world actions pacing paxos placement wire transport auth consistency-audit client api-json names gateway-proto outbound shares settings oidc live-views",
     ),
     layer(
         "node",

@@ -8,7 +8,7 @@ use crate::access::limits::Limits;
 use crate::access::tokens::{Authenticator, bearer, now};
 use crate::accounts::credentials::{self, Unlink};
 use crate::accounts::logins::Proof;
-use crate::accounts::{Accounts, local_names, logins};
+use crate::accounts::{Accounts, logins, registration};
 use crate::protocol::problem::{Details, Kind, Problem};
 use crate::server::http::ClientAddr;
 use auth::{Subject, Verified};
@@ -157,7 +157,7 @@ pub async fn enter(
         recovery_code,
     } = body;
     let wallet_region =
-        wallet_region.or_else(|| local_names::default_region(&accounts).filter(|_| external_id.is_none()));
+        wallet_region.or_else(|| registration::default_region(&accounts).filter(|_| external_id.is_none()));
     let register = |name| match wallet_region {
         Some(region) => FirstLogin::RegisterIn { name, region },
         None => FirstLogin::Register(name),

@@ -296,7 +296,9 @@ async fn moderate(
     key: Option<&str>,
 ) -> Result<Response, Problem> {
     let client = cluster.client()?;
-    let player = names::find_account(&client, parse_name(name)?).await?.ok_or_else(|| no_such_player(name))?;
+    let reader = client.service();
+    let found = names::find_account(&client, parse_name(name)?, |name| reader.account(name)).await?;
+    let player = found.ok_or_else(|| no_such_player(name))?;
     match caller.change_access(&client, change(player), reason, key).await {
         Ok(standing) => Ok(no_store(StatusCode::OK, &api_json::Moderated::new(outcome, player, &standing))),
         Err(error) => rejected(error),

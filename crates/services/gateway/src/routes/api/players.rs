@@ -7,7 +7,7 @@ use crate::access::limits::Limits;
 use crate::access::tokens;
 use crate::access::tokens::Authenticator;
 use crate::accounts::registration::{NameTaken, Registration};
-use crate::accounts::{Accounts, credentials, local_names, notes};
+use crate::accounts::{Accounts, credentials, notes, registration};
 use crate::cluster::Cluster;
 use crate::protocol::problem::{Details, Kind, Problem};
 use crate::server::http::ClientAddr;
@@ -113,18 +113,17 @@ pub async fn enter(
             name,
             wallet_region: body
                 .wallet_region
-                .or_else(|| local_names::default_region(&accounts).filter(|_| operator.is_none())),
+                .or_else(|| registration::default_region(&accounts).filter(|_| operator.is_none())),
             key: key.as_deref(),
-            from: operator.is_none().then_some(from),
-            limit: operator.and_then(|operator| operator.expires),
         };
+        let (from, limit) = (operator.is_none().then_some(from), operator.and_then(|operator| operator.expires));
 
         // Reservations tell the digits of two scripts apart, but to a player they spell one name. A tag makes any name a new one.
         let has_other_digits = names::ascii_digits(&body.name) != body.name && registration.wallet_region.is_none();
         let namesake = if has_other_digits { names::find(&cluster.client()?, &body.name).await? } else { None };
         match namesake.filter(|namesake| *namesake != name) {
             Some(namesake) => Err((namesake, NameTaken(None))),
-            None => registration.carry_out(&accounts).await?.map_err(|taken| (name, taken)),
+            None => registration::register(&accounts, &registration, from, limit).await?.map_err(|taken| (name, taken)),
         }
     };
     Ok(match issued {
@@ -150,7 +149,7 @@ async fn existing_player(
             names::validate(&body.name).map_err(Problem::bad_request)?;
             return Err(Problem::new(
                 Kind::WrongRecoveryCode,
-                if local_names::default_region(accounts).is_some() {
+                if registration::default_region(accounts).is_some() {
                     "nobody has this name here: give the whole name, with its digits"
                 } else {
                     "nobody has this name here: enter without a recovery code"
@@ -167,7 +166,7 @@ async fn existing_player(
     let Some(caller) = caller else { return Ok(None) };
 
     // A program may have kept the name that it asked for. With the token, that name must not lead to a second account.
-    let would_tag = body.wallet_region.is_some() || local_names::default_region(accounts).is_some();
+    let would_tag = body.wallet_region.is_some() || registration::default_region(accounts).is_some();
     let is_called = |player: PlayerName| {
         body.name.trim() == player.as_str() || would_tag && names::lacks_only_tag(&body.name, player)
     };

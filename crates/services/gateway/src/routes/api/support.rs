@@ -149,7 +149,9 @@ pub async fn unlink(
 
     let (caller, client) = (caller?, cluster.client()?);
     caller.require(Permission::Unlink)?;
-    let player = names::find_account(&client, typed).await?.ok_or_else(|| no_such_player(&name))?;
+    let reader = client.service();
+    let found = names::find_account(&client, typed, |name| reader.account(name)).await?;
+    let player = found.ok_or_else(|| no_such_player(&name))?;
     let login = match &body.login {
         Some(typed) => Some(client.service().choose_login(player, typed).await?),
         None => None,

@@ -4,10 +4,9 @@
 //! be done. Every login that finds an intent carries out that one, with idempotent steps. Overlapping logins thereby make one account, and
 //! the next login finishes one that was interrupted. A login that is refused removes its intent.
 
-use super::{Accounts, identities, registration};
-use crate::protocol::problem::Problem;
+use crate::{Error, Gateway, identities, registration};
 use actions::{Action, ActionOutcome, ActionRejection, Binding, BindingId, Link};
-use client::{Error, Service};
+use client_proto::{Cluster, Failure};
 use world::{Account, FeatureLevel, PlayerName};
 
 /// Marks the tag of an intent to register. The other bits are random, so that a late removal of one intent spares the next.
@@ -29,8 +28,8 @@ pub enum Progress {
 }
 
 impl Intent {
-    pub fn register(name: PlayerName) -> Self {
-        Self(Binding { player: name, tag: REGISTERS | fastrand::u64(..) })
+    pub fn register(cluster: &dyn Cluster, name: PlayerName) -> Self {
+        Self(Binding { player: name, tag: REGISTERS | cluster.random() })
     }
 
     /// `generation` is that of the token which asks.
@@ -39,118 +38,117 @@ impl Intent {
     }
 
     /// The intent that an earlier login has left for this identity.
-    pub async fn find(service: &Service, identity: &Link) -> Result<Option<Self>, Error> {
-        Ok(service.binding(intent_id(identity.id)).await?.map(Self))
+    pub async fn find(cluster: &dyn Cluster, identity: &Link) -> Result<Option<Self>, Failure> {
+        Ok(cluster.binding(intent_id(identity.id)).await?.map(Self))
     }
 
     /// Records the intent, unless the identity has one. Returns the intent in force.
-    pub async fn propose(self, service: &Service, identity: &Link) -> Result<Self, Error> {
-        service.bind(intent_id(identity.id), self.0).await.map(Self)
+    pub async fn propose(self, cluster: &dyn Cluster, identity: &Link) -> Result<Self, Failure> {
+        cluster.bind(intent_id(identity.id), self.0).await.map(Self)
     }
 
     /// Removes the intent that an interrupted login may have left for an identity of `player`.
-    pub async fn forget(service: &Service, player: PlayerName, identity: &Link) -> Result<(), Error> {
-        match Self::find(service, identity).await? {
-            Some(intent) if intent.0.player == player => intent.remove(service, identity).await,
+    pub async fn forget(cluster: &dyn Cluster, player: PlayerName, identity: &Link) -> Result<(), Failure> {
+        match Self::find(cluster, identity).await? {
+            Some(intent) if intent.0.player == player => intent.remove(cluster, identity).await,
             Some(_) | None => Ok(()),
         }
     }
 
-    async fn remove(self, service: &Service, identity: &Link) -> Result<(), Error> {
-        service.act(Action::Unbind(intent_id(identity.id), self.0)).await.map(drop)
+    async fn remove(self, cluster: &dyn Cluster, identity: &Link) -> Result<(), Failure> {
+        cluster.act(Action::Unbind(intent_id(identity.id), self.0)).await.map(drop)
     }
 
     /// Removes the intent of another login, if it is ten minutes old and no step of it has taken effect. Returns whether it did.
-    pub async fn drop_if_abandoned(self, accounts: &Accounts, identity: &Link) -> Result<bool, Problem> {
-        let service = accounts.cluster.client()?.service();
-        if accounts.cluster.level() < FeatureLevel::SIXTH || self.is_listed(&service, identity).await? {
+    pub async fn drop_if_abandoned(self, gateway: &dyn Gateway, identity: &Link) -> Result<bool, Error> {
+        let cluster = gateway.cluster();
+        if gateway.process().level() < FeatureLevel::SIXTH || self.is_listed(cluster, identity).await? {
             return Ok(false);
         }
 
         // Only the shard knows the age of the intent, and replaces an old one.
-        let replacement = Self::register(self.0.player);
+        let replacement = Self::register(cluster, self.0.player);
         let rebind = Action::Rebind(intent_id(identity.id), replacement.0, self.0.player);
-        if service.act(rebind).await? != ActionOutcome::Bound(replacement.0) {
+        if cluster.act(rebind).await? != ActionOutcome::Bound(replacement.0) {
             return Ok(false);
         }
-        replacement.remove(&service, identity).await?;
+        replacement.remove(cluster, identity).await?;
         Ok(true)
     }
 
-    async fn is_listed(self, service: &Service, identity: &Link) -> Result<bool, Error> {
-        Ok(identities::is_listed(&service.profile(self.0.player).await?.1, identity.id))
+    async fn is_listed(self, cluster: &dyn Cluster, identity: &Link) -> Result<bool, Failure> {
+        Ok(identities::is_listed(&cluster.profile(self.0.player).await?.1, identity.id))
     }
 
     /// Takes the steps that are left, and removes the intent.
-    pub async fn carry_out(self, accounts: &Accounts, identity: &Link) -> Result<Progress, Problem> {
-        let service = accounts.cluster.client()?.service();
+    pub async fn carry_out(self, gateway: &dyn Gateway, identity: &Link) -> Result<Progress, Error> {
+        let cluster = gateway.cluster();
         // Another intent may have ended just before this one was recorded.
-        let progress = match identities::holder(accounts, identity.id).await? {
+        let progress = match identities::holder(gateway, identity.id).await? {
             Some(_) => Progress::Done,
-            None => match self.list(accounts, &service, identity).await {
-                Ok(Ok((account, progress))) => self.bind(accounts, identity, account).await.map(|()| progress)?,
+            None => match self.list(gateway, identity).await {
+                Ok(Ok((account, progress))) => self.bind(gateway, identity, account).await.map(|()| progress)?,
                 Ok(Err(rejection)) => Progress::Rejected(rejection),
-                Err(problem) => {
+                Err(error) => {
                     // An earlier attempt may have listed the identity, and then the next login must finish it. If the removal fails, the
                     // next login finds the intent abandoned.
-                    if problem.is_refusal() && matches!(self.is_listed(&service, identity).await, Ok(false)) {
-                        let _ = self.remove(&service, identity).await;
+                    if error.is_refusal() && matches!(self.is_listed(cluster, identity).await, Ok(false)) {
+                        let _ = self.remove(cluster, identity).await;
                     }
-                    return Err(problem);
+                    return Err(error);
                 }
             },
         };
 
-        self.remove(&service, identity).await?;
+        self.remove(cluster, identity).await?;
         Ok(progress)
     }
 
     /// Lists the identity with the account, which it creates if that is the intent.
     async fn list(
         self,
-        accounts: &Accounts,
-        service: &Service,
+        gateway: &dyn Gateway,
         identity: &Link,
-    ) -> Result<Result<(Account, Progress), ActionRejection>, Problem> {
+    ) -> Result<Result<(Account, Progress), ActionRejection>, Error> {
         let Binding { player, tag } = self.0;
-        let (account, links) = service.profile(player).await?;
+        let (account, links) = gateway.cluster().profile(player).await?;
         // A recovery may have lost an earlier account of this name. Its removal of logins must not hit the new one.
-        let has_past = account.is_some() || accounts.auth.gate.standing(player).terms.removal.is_some();
-        let generation = if has_past { identities::standing(accounts, player).await?.generation } else { 0 };
+        let has_past = account.is_some() || gateway.known_standing(player).terms.removal.is_some();
+        let generation = if has_past { identities::standing(gateway, player).await?.generation } else { 0 };
 
         let action = if tag & REGISTERS != 0 {
-            if !identities::is_listed(&links, identity.id) && !registration::reserve(accounts, player).await? {
+            if !identities::is_listed(&links, identity.id) && !registration::reserve(gateway, player).await? {
                 return Ok(Err(ActionRejection::NameTaken(player)));
             }
             Action::Enrol(player, identity.clone())
         } else if tag < generation && !identities::is_listed(&links, identity.id) {
             return Ok(Err(ActionRejection::Revoked));
-        } else if accounts.cluster.level() >= FeatureLevel::FOURTH {
+        } else if gateway.process().level() >= FeatureLevel::FOURTH {
             Action::LinkAt(player, identity.clone(), tag)
         } else {
             Action::Link(player, identity.clone())
         };
 
-        // The key yields the birth number.
-        match service.act_with_key(action, format!("{:032x}", fastrand::u128(..))).await {
-            Ok((ActionOutcome::Enrolled(account), existed, _)) => {
-                accounts.reservations.end(player);
-                let has_registered = tag & REGISTERS != 0 && !existed;
+        // The action's random key yields the birth number.
+        let acted = gateway.cluster().try_act(action).await?;
+        match acted.outcome {
+            Ok(ActionOutcome::Enrolled(account)) => {
+                gateway.note_reservation(player, false);
+                let has_registered = tag & REGISTERS != 0 && !acted.repeated;
                 Ok(Ok((account, if has_registered { Progress::Registered } else { Progress::Done })))
             }
-            Ok(_) => Err(Problem::unexpected_answer()),
-            Err(Error::ActionRejected(rejection, _)) => Ok(Err(rejection)),
-            Err(error) => Err(error.into()),
+            Ok(_) => Err(Error::UnexpectedAnswer),
+            Err(rejection) => Ok(Err(rejection)),
         }
     }
 
-    async fn bind(self, accounts: &Accounts, identity: &Link, account: Account) -> Result<(), Problem> {
-        let (service, binding) = (accounts.cluster.client()?.service(), Binding::to_account(self.0.player, account));
-        while service.bind(identity.id, binding).await? != binding {
+    async fn bind(self, gateway: &dyn Gateway, identity: &Link, account: Account) -> Result<(), Error> {
+        let (cluster, binding) = (gateway.cluster(), Binding::to_account(self.0.player, account));
+        while cluster.bind(identity.id, binding).await? != binding {
             // A binding without a listing goes now. One with a listing is from a gateway of release 0.3, which records no intent.
-            if let Some((winner, ..)) = identities::holder(accounts, identity.id).await? {
+            if let Some((winner, ..)) = identities::holder(gateway, identity.id).await? {
                 if winner != binding.player {
-                    service.act(Action::Unlink(binding.player, identity.id)).await?;
+                    cluster.act(Action::Unlink(binding.player, identity.id)).await?;
                 }
                 break;
             }
