@@ -10,7 +10,7 @@ use paxos::NodeId;
 use placement::Location;
 use placement::directory::{Duty, Task};
 use std::collections::{BTreeMap, BTreeSet};
-use wire::{ClusterSnapshot, DirectoryAsk};
+use wire::{ClusterSnapshot, Directory, DirectoryAsk};
 
 pub async fn drain(session: &Session<'_>, name: &str, only_leaders: bool, detach: bool) -> Result<(), Failure> {
     let task = if only_leaders { Task::DrainLeaders } else { Task::Drain };
@@ -53,10 +53,10 @@ async fn empty_machine(
         match jobs::start(session, &describe(task(node)), DirectoryAsk::Begin(task(node))).await {
             Ok(job) => begun.push((task(node), job)),
             Err(failure) => {
-                for node in
-                    nodes[..begun.len()].iter().filter(|node| cluster.directory.nodes()[node].duty != Duty::Nothing)
-                {
-                    query_directory(session, &format!("undraining {node}"), DirectoryAsk::Undrain(*node)).await?;
+                for &node in &nodes[..begun.len()] {
+                    for request in call_off(&cluster.directory, node, task(node)) {
+                        query_directory(session, &format!("calling off {}", describe(task(node))), request).await?;
+                    }
                 }
                 return Err(failure);
             }
@@ -68,6 +68,18 @@ async fn empty_machine(
         jobs::follow(session, &describe(task), DirectoryAsk::Begin(task), job, detach).await?;
     }
     Ok(nodes)
+}
+
+/// The requests that call off `task`, and leave its `node` as drained as it was `before`.
+fn call_off(before: &Directory, node: NodeId, task: Task) -> Vec<DirectoryAsk> {
+    let is_leaving = before.jobs_under_way().any(|(_, job)| job.task == Task::Remove(node));
+    let earlier = match (before.nodes()[&node].duty, task) {
+        (Duty::Full, _) => None,
+        (Duty::Follow, Task::Drain(_) | Task::Remove(_)) => Some(Task::DrainLeaders(node)),
+        (Duty::Nothing, Task::Remove(_)) if !is_leaving => Some(Task::Drain(node)),
+        (Duty::Follow | Duty::Nothing, _) => return Vec::new(),
+    };
+    std::iter::once(DirectoryAsk::Undrain(node)).chain(earlier.map(DirectoryAsk::Begin)).collect()
 }
 
 pub async fn undrain(session: &Session<'_>, name: &str) -> Result<(), Failure> {

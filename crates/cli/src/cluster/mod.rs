@@ -33,7 +33,7 @@ mod local_gateways;
 pub mod machines;
 pub mod node;
 mod ports;
-mod processes;
+pub mod processes;
 pub mod public_address;
 pub mod renewal;
 pub mod sizing;

@@ -525,9 +525,9 @@ impl<R: Edition> Directory<R> {
         self.ended.next_at(first)
     }
 
-    /// Whether any job or move is under way.
+    /// Whether any job, move or turn of a rolling restart is under way.
     pub fn is_busy(&self) -> bool {
-        !self.moves.is_empty() || self.jobs_under_way().next().is_some()
+        !self.moves.is_empty() || self.jobs_under_way().next().is_some() || self.resting_nodes().next().is_some()
     }
 
     /// When an operator last placed replicas or leaders by hand.

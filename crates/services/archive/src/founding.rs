@@ -110,6 +110,12 @@ impl Replay {
         pinned.map(|(shard, home)| (*shard, home.region.as_str())).collect()
     }
 
+    /// The shards that operators have pinned. A new cluster drops the pins, because it places every shard anew.
+    pub fn pinned_shards(&self) -> BTreeSet<ShardId> {
+        let homes = self.shards().filter(|(.., state)| state.holds(HOME));
+        homes.flat_map(|(.., state)| state.directory().pinned()).copied().collect()
+    }
+
     /// The policy in force.
     pub fn policies(&self) -> Option<&PolicyBook> {
         self.shards().find(|(.., state)| state.holds(HOME))?.2.directory().record().policy.book.as_ref()

@@ -46,11 +46,13 @@ fn an_added_node_gets_the_settings_and_status_names_one_that_differs() {
 }
 
 #[test]
-fn a_restore_keeps_the_settings_and_revocations_of_the_old_folder_and_reports_dropped_pins() {
+fn a_restore_keeps_settings_revocations_and_a_pause_and_reports_dropped_pins() {
     let mut cluster = Cluster::start("restored-settings", SINGLE);
     let cli = cluster.cli();
     let sid = register(&cluster, "sid");
     cli.retry("admin move-home 1 local");
+    cli.retry("admin pin 3");
+    cli.retry("admin balancing pause");
     cli.retry("admin backup create archive");
     cli.retry("admin player revoke sid");
     cluster.configure(N1, &["leases = false"]);
@@ -59,10 +61,11 @@ fn a_restore_keeps_the_settings_and_revocations_of_the_old_folder_and_reports_dr
     restore(&mut cluster, &cli, "archive --keys old", 1);
     assert!(must(fs::read_to_string(cluster.home(N1).join("node.toml"))).contains("leases = false"));
     assert_eq!([registration(&Api::of(&cluster, N1)), claim(&cluster, &sid, 30_930)], [403, 401]);
+    until_contains(r#""is_balancing_paused":true"#, || cli.words("admin status --json").stdout);
 
     let site = must(cluster.site(N1));
     let bare = cli.words(&format!("admin restore archive --data bare --node {site}")).expect(0);
-    let _ = bare.mentions(&["admin move-home 1 local", "registration is open", "repeat any ban"]);
+    let _ = bare.mentions(&["admin move-home 1 local", "admin pin 3", "registration is open", "repeat any ban"]);
 }
 
 #[test]

@@ -4,11 +4,15 @@
 //! |---|---|
 //! | `settings` | the stored settings, and what status says of settings that are not in force |
 //! | `restarts` | `ok-to-stop`, and rolling restarts that succeed, fail and are called off |
+//! | `commands` | a rolling restart's command that prompts, or hangs |
+//! | `drains` | procedures leave the drains and pins of operators as they are |
 //! | `rolling` | a rolling restart whose command leaves the work to the test |
 //! | `balancing` | heat, pins, and the pause of balancing |
 
 mod balancing;
-mod restarts;
+mod commands;
+pub mod drains;
+pub mod restarts;
 pub mod rolling;
 mod settings;
 

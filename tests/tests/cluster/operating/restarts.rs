@@ -12,14 +12,14 @@ use std::time::Duration;
 const CLAIMS: Plan = Plan { clients: 4, distinct: 100_000, contested: 0, timeout: Duration::from_secs(30) };
 
 /// Three nodes without `icefarm up`, each of which may stop.
-fn start(name: &str) -> Cluster {
+pub fn start(name: &str) -> Cluster {
     let mut cluster = Cluster::prepare(name, Size { nodes: 3, shards: 4 });
     cluster.found();
     run_all(&mut cluster);
     cluster
 }
 
-fn run_all(cluster: &mut Cluster) {
+pub fn run_all(cluster: &mut Cluster) {
     let nodes: Vec<_> = cluster.nodes().collect();
     for &node in &nodes {
         cluster.configure(node, &["segment_mib = 4"]);
@@ -108,12 +108,12 @@ fn a_restart_that_fails_or_is_called_off_leaves_nothing_drained_and_says_how_to_
     let said = failing.await_end(&cluster, 3);
     assert!(said.contains("the command for n2 failed") && said.contains("rolling-restart n2 n3 --run"), "{said}");
 
-    // A command may be between its stop and its start, so a signal lets it end.
+    // A command may be between its stop and its start, so a signal leaves it time to end.
     for signal in [Signal::HUP, Signal::TERM] {
         let mut interrupted = RollingRestart::begin(&cluster, &["n2", "n3"]);
         interrupted.await_command(N2);
         interrupted.process().signal(signal);
-        await_status(&cluster, "/controls/restart/nodes", &json!(["n2"]));
+        interrupted.process().wait_stderr("s to finish");
         interrupted.end_command(0);
         let said = interrupted.await_end(&cluster, 3);
         assert!(said.contains("interrupted") && said.contains("rolling-restart n2 n3 --run"), "{said}");

@@ -68,17 +68,28 @@ impl RollingRestart {
     /// Waits for this exit status, after which nothing may be drained or reserved. Returns stderr.
     #[track_caller]
     pub fn await_end(&mut self, cluster: &Cluster, status: i32) -> String {
+        self.await_end_with_drains(cluster, status, &[])
+    }
+
+    /// Like [`RollingRestart::await_end`], but exactly these `drains` must be left.
+    #[track_caller]
+    pub fn await_end_with_drains(&mut self, cluster: &Cluster, status: i32, drains: &[(NodeId, Duty)]) -> String {
         let ended = self.process.wait_ended(LONG);
         let stderr = self.process.stderr();
         assert_eq!(ended.code(), Some(status), "{stderr}");
         assert_eq!(self.commands().len(), self.answered, "{stderr}");
-
-        let operator = cluster.operator();
-        let answer = must(operator.run(operator.client().directory(DirectoryAsk::Snapshot)));
-        let DirectoryAnswer::Snapshot(snapshot) = answer else { panic!("{answer:?}") };
-        let nodes = snapshot.directory.nodes();
-        assert!(nodes.values().all(|listed| listed.duty == Duty::Full), "{nodes:?}");
-        assert_eq!(snapshot.directory.restart(), None);
+        assert_left(cluster, drains);
         stderr
     }
+}
+
+/// No rolling restart is under way, and exactly these nodes are drained.
+#[track_caller]
+pub fn assert_left(cluster: &Cluster, drains: &[(NodeId, Duty)]) {
+    let operator = cluster.operator();
+    let answer = must(operator.run(operator.client().directory(DirectoryAsk::Snapshot)));
+    let DirectoryAnswer::Snapshot(snapshot) = answer else { panic!("{answer:?}") };
+    let duties = snapshot.directory.nodes().iter().map(|(node, listed)| (*node, listed.duty));
+    assert_eq!(duties.filter(|(_, duty)| *duty != Duty::Full).collect::<Vec<_>>(), drains);
+    assert_eq!(snapshot.directory.restart(), None);
 }

@@ -5,7 +5,7 @@ use crate::operating::rolling::RollingRestart;
 use cluster_tests::feed::{events, types};
 use cluster_tests::program::{icefarm, released};
 use cluster_tests::workload::{Plan, Workload};
-use cluster_tests::{Cluster, LONG, N1, N2, N3, SMALL, THREE, http, must, program, until, until_contains};
+use cluster_tests::{Cluster, LONG, N1, N2, N3, SMALL, Size, THREE, http, must, program, until, until_contains};
 use paxos::NodeId;
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -136,6 +136,17 @@ fn upgrade_node_by_node(level: u32) {
     if level < NEWEST {
         rollback_is_refused(&mut cluster, level, &old);
     }
+}
+
+#[test]
+#[ignore = "needs the programs of earlier releases"]
+fn a_rolling_restart_that_upgrades_release_6_undoes_only_its_own_drains() {
+    let mut cluster = Cluster::prepare("release-drains", Size { nodes: 4, shards: 4 });
+    cluster.set_program(&released(6, "icefarm"));
+    cluster.found();
+    crate::operating::restarts::run_all(&mut cluster);
+    cluster.set_program(&icefarm());
+    crate::operating::drains::drain_during_turns(&mut cluster);
 }
 
 #[test]

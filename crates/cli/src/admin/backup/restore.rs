@@ -186,16 +186,19 @@ async fn restore(
 }
 
 fn report_pins(globals: &Globals, world: &Replay) {
-    let pins = world.pinned_homes();
-    if pins.is_empty() {
+    let homes = world.pinned_homes();
+    let others: Vec<u32> =
+        world.pinned_shards().iter().filter(|shard| !homes.contains_key(shard)).map(|shard| shard.0).collect();
+    if homes.is_empty() && others.is_empty() {
         return;
     }
 
-    let json: Vec<_> = pins.iter().map(|(shard, region)| json!({ "shard": shard.0, "region": region })).collect();
+    let json: Vec<_> = homes.iter().map(|(shard, region)| json!({ "shard": shard.0, "region": region })).collect();
+    let move_homes = homes.iter().map(|(shard, region)| format!("  icefarm admin move-home {shard} {region}"));
     let commands: Vec<_> =
-        pins.iter().map(|(shard, region)| format!("  icefarm admin move-home {shard} {region}")).collect();
-    let text = format!("dropped the homes that operators had pinned; to pin them again:\n{}", commands.join("\n"));
-    present::step(globals, &json!({ "outcome": "dropped_pins", "pins": json }), &text);
+        move_homes.chain(others.iter().map(|shard| format!("  icefarm admin pin {shard}"))).collect();
+    let text = format!("dropped the pins of operators; to pin those shards again:\n{}", commands.join("\n"));
+    present::step(globals, &json!({ "outcome": "dropped_pins", "pins": json, "pinned_without_home": others }), &text);
 }
 
 async fn choose_point(store: &dyn Store, catalog: &Catalog, args: &RestoreArgs) -> Result<Point, Error> {

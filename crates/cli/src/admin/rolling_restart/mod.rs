@@ -7,33 +7,35 @@
 //! |---|---|
 //! | `domains` | which nodes stop together |
 //! | `reservation` | the lease in the directory |
+//! | `leaders` | moves a turn's leaders away, and back |
+//! | `interrupt`, `command` | the signals that end the restart; the operator's command |
 
+mod command;
 mod domains;
+mod interrupt;
+mod leaders;
 mod reservation;
 
-use super::query::{POLL_INTERVAL, explain_refusal, query_directory, query_nodes, query_snapshot};
+use super::query::{POLL_INTERVAL, explain_refusal, query_nodes, query_snapshot};
 use super::{balancing, ok_to_stop, places};
 use crate::args::parse_time;
 use crate::cluster::public_address;
 use crate::output::{Exit, Failure, stdout, text};
-use crate::runtime::{self, StopSignals};
 use crate::session::Session;
 use client::{NodeState, StopCheck};
+use interrupt::Interrupt;
+use leaders::LeaderDrain;
 use paxos::NodeId;
 use placement::Location;
-use placement::directory::{Duty, RestartStep, Task};
-use reservation::{Reservation, Turn};
+use placement::directory::RestartStep;
+use reservation::Reservation;
 use serde_json::json;
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
-use std::os::unix::process::CommandExt;
-use std::process::{Command, Stdio};
 use std::time::Duration;
-use tokio::signal::unix::SignalKind;
-use tokio::sync::watch;
 use tokio::time::Instant;
 use wire::controls::ControlAsk;
-use wire::{ClusterSnapshot, DirectoryAsk, NodeReport};
+use wire::{ClusterSnapshot, NodeReport};
 
 const ACTION: &str = "admin rolling-restart";
 /// A wait is explained once it has lasted this long.
@@ -41,7 +43,7 @@ const QUIET_WAIT: Duration = Duration::from_secs(5);
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(after_help = "\
-The command gets ICEFARM_NODE, ICEFARM_MACHINE and ICEFARM_HOST, and must not prompt. The nodes of a machine take their turn together.
+The command gets ICEFARM_NODE, ICEFARM_MACHINE and ICEFARM_HOST, and has no terminal to prompt at. The nodes of a machine take their turn together.
 
 Example:
   icefarm admin rolling-restart --run 'ssh \"$ICEFARM_HOST\" sudo systemctl restart \"icefarm@$ICEFARM_NODE\"'")]
@@ -70,19 +72,17 @@ pub async fn run(session: &Session<'_>, args: RestartArgs) -> Result<(), Failure
     let turns = plan(&cluster, &args.names)?;
     let of = u32::try_from(turns.iter().map(BTreeSet::len).sum::<usize>()).unwrap_or(u32::MAX);
 
-    let interrupted = watch_signals()?;
+    let interrupt = Interrupt::install()?;
     let reservation = Reservation::begin(session, cluster.level, of).await?;
-    let restart =
-        Restart { session, command, wait: args.wait, of, reservation, interrupted, drained: RefCell::default() };
+    let restart = Restart { session, command, wait: args.wait, of, reservation, interrupt };
     let result = tokio::select! {
         result = restart.take_turns(&turns) => result,
         never = restart.reservation.keep() => match never {},
     };
 
     // After a failure, that is the error to report. The lease ends by itself.
-    let undrained = restart.undrain().await;
     let ended = restart.reservation.end().await;
-    result.and(undrained).and(ended)?;
+    result.and(ended)?;
     report(
         session,
         &json!({ "outcome": "done", "done": of, "of": of }),
@@ -109,21 +109,6 @@ fn plan(cluster: &ClusterSnapshot, names: &[String]) -> Result<Vec<BTreeSet<Node
     Ok(turns)
 }
 
-/// Becomes true at Ctrl-C, at SIGTERM, and when the terminal closes.
-fn watch_signals() -> Result<watch::Receiver<bool>, Failure> {
-    let mut stop = StopSignals::install()?;
-    let mut hangup = runtime::signal(SignalKind::hangup())?;
-    let (sender, interrupted) = watch::channel(false);
-    tokio::spawn(async move {
-        tokio::select! {
-            () = stop.recv() => {}
-            _ = hangup.recv() => {}
-        }
-        sender.send_replace(true);
-    });
-    Ok(interrupted)
-}
-
 fn report(session: &Session<'_>, as_json: &serde_json::Value, sentence: &str) -> Result<(), Failure> {
     if session.globals.json { stdout::json(as_json) } else { stdout::text(&format!("{sentence}\n")) }
 }
@@ -134,9 +119,7 @@ struct Restart<'a> {
     wait: Duration,
     of: u32,
     reservation: Reservation<'a>,
-    interrupted: watch::Receiver<bool>,
-    /// The nodes whose leaders this program has drained.
-    drained: RefCell<BTreeSet<NodeId>>,
+    interrupt: Interrupt,
 }
 
 /// Why a step has to wait; `None` when it is complete.
@@ -167,27 +150,44 @@ impl Restart<'_> {
     }
 
     async fn take_turn(&self, nodes: &BTreeSet<NodeId>, done: u32) -> Result<(), Failure> {
-        let cluster = query_snapshot(self.session, ACTION).await?;
-        let listed = || cluster.directory.nodes().iter().filter(|(node, _)| nodes.contains(node));
-        let duties: BTreeMap<NodeId, Duty> = listed().map(|(node, listed)| (*node, listed.duty)).collect();
-        self.reservation.reserve(Turn { nodes: duties.clone(), done }).await?;
-
         // Leaders do not move for nodes that could not stop anyway.
         self.wait_for(async || self.stop_obstacle(nodes).await).await?;
-        self.wait_for(async || self.drain(&duties).await).await?;
+        let cluster = query_snapshot(self.session, ACTION).await?;
+        self.reservation.reserve(nodes, done).await?;
+
+        let drain = LeaderDrain::new(self.session, &self.reservation, nodes, &cluster);
+        if let Err(failure) = self.restart_nodes(nodes, &cluster, &drain).await {
+            if let Err(left) = drain.undo().await {
+                stdout::note(format_args!("warning: {} may still be drained: {}", text::list(nodes), left.message));
+            }
+            return Err(failure);
+        }
+        self.wait_for(async || drain.undo().await.map(|()| None)).await
+    }
+
+    async fn restart_nodes(
+        &self,
+        nodes: &BTreeSet<NodeId>,
+        cluster: &ClusterSnapshot,
+        drain: &LeaderDrain<'_>,
+    ) -> Result<(), Failure> {
+        self.wait_for(async || drain.advance().await).await?;
         let before = RefCell::default();
         self.wait_for(async || self.read_reports(nodes, &before).await).await?;
         let before = before.into_inner();
 
-        for (node, listed) in listed() {
+        for (node, listed) in cluster.directory.nodes().iter().filter(|(node, _)| nodes.contains(node)) {
             // Another node may have died meanwhile. Those of this turn count as stopped anyway.
             self.wait_for(async || self.stop_obstacle(nodes).await).await?;
             self.reservation.renew().await?;
-            self.run_command(*node, &listed.location).await?;
+            self.check_called_off()?;
+            if !self.session.globals.json {
+                stdout::note(format_args!("restarting {node}"));
+            }
+            command::run(self.command, *node, &listed.location, &self.interrupt).await?;
         }
 
-        self.wait_for(async || self.return_obstacle(&before).await).await?;
-        self.wait_for(async || self.undrain().await.map(|()| None)).await
+        self.wait_for(async || self.return_obstacle(&before).await).await
     }
 
     /// Repeats `step` until it is complete. An unavailable cluster is one more reason to wait.
@@ -199,10 +199,7 @@ impl Restart<'_> {
                 Err(failure) if matches!(failure.status, Exit::Unavailable | Exit::Rejected) => Some(failure.message),
                 other => other?,
             };
-            self.reservation.check()?;
-            if *self.interrupted.borrow() {
-                return Err(Failure::new(Exit::Rejected, format!("{ACTION}: interrupted")));
-            }
+            self.check_called_off()?;
 
             let Some(why) = obstacle else { return Ok(()) };
             if begun.elapsed() >= self.wait {
@@ -216,35 +213,20 @@ impl Restart<'_> {
         }
     }
 
+    fn check_called_off(&self) -> Result<(), Failure> {
+        self.reservation.check()?;
+        if self.interrupt.has_occurred() {
+            return Err(Failure::new(Exit::Rejected, format!("{ACTION}: interrupted")));
+        }
+        Ok(())
+    }
+
     async fn check_stop(&self, nodes: &BTreeSet<NodeId>) -> Result<StopCheck, Failure> {
         self.session.client.check_stop(nodes).await.map_err(|error| explain_refusal(self.session, ACTION, &error))
     }
 
     async fn stop_obstacle(&self, nodes: &BTreeSet<NodeId>) -> Obstacle {
         Ok(ok_to_stop::describe(&self.check_stop(nodes).await?))
-    }
-
-    async fn drain(&self, duties: &BTreeMap<NodeId, Duty>) -> Obstacle {
-        let cluster = query_snapshot(self.session, ACTION).await?;
-        let is_in_service =
-            |node: &&NodeId| cluster.directory.nodes().get(node).is_some_and(|it| it.duty == Duty::Full);
-        for &node in duties.keys().filter(is_in_service) {
-            // The order may take effect although its answer is lost.
-            self.drained.borrow_mut().insert(node);
-            query_directory(self.session, ACTION, DirectoryAsk::Begin(Task::DrainLeaders(node))).await?;
-        }
-
-        let led = cluster.shards.iter().filter(|view| duties.contains_key(&view.leader)).count() as u64;
-        Ok((led > 0).then(|| format!("{} still led by {}", text::count(led, "shard"), text::list(duties.keys()))))
-    }
-
-    async fn undrain(&self) -> Result<(), Failure> {
-        let drained = self.drained.borrow().clone();
-        for node in drained {
-            query_directory(self.session, &format!("undraining {node}"), DirectoryAsk::Undrain(node)).await?;
-            self.drained.borrow_mut().remove(&node);
-        }
-        Ok(())
     }
 
     /// Adds what each of the `nodes` says about itself to `reports`. A node that does not answer is an obstacle.
@@ -257,28 +239,6 @@ impl Restart<'_> {
             }
         }
         Ok(nodes.iter().find(|node| !reports.borrow().contains_key(node)).map(|node| format!("{node} does not answer")))
-    }
-
-    /// The command has its own process group, so that Ctrl-C or a closed terminal cannot end it between the stop and the start.
-    async fn run_command(&self, node: NodeId, location: &Location) -> Result<(), Failure> {
-        if !self.session.globals.json {
-            stdout::note(format_args!("restarting {node}"));
-        }
-        let mut command = Command::new("sh");
-        command.arg("-c").arg(self.command).stdin(Stdio::null()).stdout(std::io::stderr()).process_group(0);
-        command.env("ICEFARM_NODE", node.to_string());
-        command.env("ICEFARM_MACHINE", &location.machine);
-        command.env("ICEFARM_HOST", domains::host(&location.quic));
-
-        let status = tokio::task::spawn_blocking(move || command.status()).await.map_err(std::io::Error::other);
-        let status = status.flatten().map_err(|error| Failure::cannot("run the command", error))?;
-        if status.success() {
-            return Ok(());
-        }
-        Err(Failure::new(
-            Exit::Rejected,
-            format!("{ACTION}: the command for {node} failed ({status}), and {node} may be down"),
-        ))
     }
 
     async fn return_obstacle(&self, before: &Reports) -> Obstacle {

@@ -1,4 +1,5 @@
-//! A rolling restart's reservation in the directory. It keeps a second restart out, and tells `ok-to-stop` which nodes are about to stop.
+//! A rolling restart's reservation in the directory. It keeps a second restart out, keeps leaders off the nodes that are about to stop, and
+//! tells `ok-to-stop` of those nodes.
 //!
 //! It is a lease, so it ends by itself if this program dies. Below feature level 6 there is none, and every call does nothing.
 
@@ -8,7 +9,7 @@ use crate::session::Session;
 use paxos::NodeId;
 use placement::directory::{Duty, RestartStep};
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 use tokio::sync::Mutex;
 use wire::controls::{ControlAsk, RESTART_LEASE};
@@ -27,12 +28,11 @@ pub struct Reservation<'a> {
     lost: RefCell<Option<Failure>>,
 }
 
-#[derive(Clone, Default)]
-pub struct Turn {
-    /// The nodes that may stop, each with its duty before the restart.
-    pub nodes: BTreeMap<NodeId, Duty>,
-    /// How many nodes have been restarted.
-    pub done: u32,
+/// The fields of [`RestartStep::Reserve`].
+#[derive(Default)]
+struct Turn {
+    nodes: BTreeMap<NodeId, Duty>,
+    done: u32,
 }
 
 impl<'a> Reservation<'a> {
@@ -47,9 +47,22 @@ impl<'a> Reservation<'a> {
         Ok(Self { session, id, turn: Mutex::default(), lost: RefCell::default() })
     }
 
-    pub async fn reserve(&self, next: Turn) -> Result<(), Failure> {
-        *self.turn.lock().await = next;
+    /// Reserves the `nodes`, after `done` others have been restarted.
+    pub async fn reserve(&self, nodes: &BTreeSet<NodeId>, done: u32) -> Result<(), Failure> {
+        *self.turn.lock().await = Turn { nodes: nodes.iter().map(|node| (*node, Duty::Follow)).collect(), done };
         self.renew().await
+    }
+
+    /// Has the directory undrain `node` if the restart ends before the node is released.
+    pub async fn undrain_at_end(&self, node: NodeId) -> Result<(), Failure> {
+        self.turn.lock().await.nodes.insert(node, Duty::Full);
+        self.renew().await
+    }
+
+    /// Reserves no node any more. A restart that was cancelled has none.
+    pub async fn release(&self) -> Result<(), Failure> {
+        self.turn.lock().await.nodes.clear();
+        self.renew_or_note_loss().await
     }
 
     /// Succeeds only if the reservation still holds.
@@ -64,9 +77,17 @@ impl<'a> Reservation<'a> {
         loop {
             tokio::time::sleep(RESTART_LEASE / RENEWALS_PER_LEASE).await;
             // An unavailable directory cannot end the lease either.
-            if let Some(refusal) = self.renew().await.err().filter(|failure| failure.status == Exit::Rejected) {
+            let _ = self.renew_or_note_loss().await;
+        }
+    }
+
+    async fn renew_or_note_loss(&self) -> Result<(), Failure> {
+        match self.renew().await {
+            Err(refusal) if refusal.status == Exit::Rejected => {
                 self.lost.replace(Some(refusal));
+                Ok(())
             }
+            other => other,
         }
     }
 

@@ -362,7 +362,7 @@ impl Controller {
         for action in actions {
             if let Action::Change { leader, shard, change: ShardChange::Members(Change::Lead(_)), .. } = *action
                 && self.locality.is_busy(shard)
-                && directory.nodes().get(&leader).is_some_and(|listed| listed.duty == Duty::Full)
+                && directory.effective_duty(leader) == Duty::Full
             {
                 self.handed_over.insert((shard, leader), now);
             }
@@ -493,7 +493,7 @@ impl Controller {
             region: listed.location.region.clone(),
             zone: listed.location.zone.clone(),
             machine: listed.location.machine.clone(),
-            duty: listed.duty,
+            duty: directory.effective_duty(node),
             up: self.up.contains(&node),
             back: self.recovered.contains_key(&node),
             lost: self.silent_since.get(&node).is_some_and(|since| now.since(*since) >= self.replace_after()),

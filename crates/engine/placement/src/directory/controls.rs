@@ -61,7 +61,8 @@ pub enum RestartStep {
 pub struct Restart {
     /// Identifies the program that runs it.
     pub id: u64,
-    /// The nodes that may stop now, each with its duty before the restart drained its leaders.
+    /// The nodes that may stop now. One with [`Duty::Full`] is drained by the restart's program, and the restart's end undrains it. Any
+    /// other leads nothing while it is reserved, and keeps its own duty.
     pub nodes: BTreeMap<NodeId, Duty>,
     /// How many nodes it has restarted.
     pub done: u32,
@@ -85,7 +86,7 @@ pub(super) struct Level6State {
 impl Level6State {
     /// What still holds in a cluster that is restored onto other nodes.
     pub(super) fn restored(&self) -> Self {
-        Self { mergeable: self.mergeable.clone(), ..Self::default() }
+        Self { is_paused: self.is_paused, mergeable: self.mergeable.clone(), ..Self::default() }
     }
 
     pub(super) fn forget_shard(&mut self, shard: ShardId) {
@@ -195,6 +196,11 @@ impl<R: Edition> Directory<R> {
         &self.sixth().pinned
     }
 
+    /// When an operator last pinned or placed `shard`, if it is pinned.
+    pub fn pinned_at(&self, shard: ShardId) -> Option<Millis> {
+        self.sixth().pin_changed.get(&shard).copied().filter(|_| self.pinned().contains(&shard))
+    }
+
     /// Whether an operator's placement of `shard` at this log time has yet to be recorded.
     pub fn is_new_placement(&self, shard: ShardId, at: Millis) -> bool {
         self.sixth().pin_changed.get(&shard).is_none_or(|changed| at > *changed) && !self.has_ended(shard)
@@ -213,6 +219,18 @@ impl<R: Edition> Directory<R> {
     /// The rolling restart that is under way.
     pub fn restart(&self) -> Option<&Restart> {
         self.sixth().restart.as_ref()
+    }
+
+    /// The nodes that lead nothing while a rolling restart reserves them.
+    pub(super) fn resting_nodes(&self) -> impl Iterator<Item = NodeId> {
+        let reserved = self.restart().into_iter().flat_map(|restart| &restart.nodes);
+        reserved.filter(|(_, duty)| **duty != Duty::Full).map(|(node, _)| *node)
+    }
+
+    /// The duty of `node`, as operators and a rolling restart restrict it. A node that is not listed has none.
+    pub fn effective_duty(&self, node: NodeId) -> Duty {
+        let own = self.nodes.get(&node).map_or(Duty::Nothing, |listed| listed.duty);
+        if self.resting_nodes().any(|resting| resting == node) { own.max(Duty::Follow) } else { own }
     }
 
     /// Whether a reader needs feature level 6 for the directory.

@@ -10,7 +10,7 @@ const SKIPPED_VERSIONS: u64 = 1 << 20;
 
 impl<R: Edition> Directory<R> {
     /// The directory of a new cluster with the same world, in which the shards `ended` were merged. It keeps the rules, the settings, the
-    /// policy and its homes, and forgets nodes, jobs and the world's id.
+    /// policy, its homes and a pause of balancing, and forgets nodes, jobs, pins and the world's id.
     #[must_use]
     pub fn restored(&self, ended: MergedShards, keyring: Keyring) -> Self {
         let homes = HomeMap { pins: Vec::new(), ..self.third.record.homes.clone() };

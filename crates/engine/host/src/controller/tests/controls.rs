@@ -86,3 +86,18 @@ fn a_restart_excludes_another_and_leaves_no_drain_when_its_program_dies() {
     assert_eq!((duty(N1), duty(N2)), (Duty::Full, Duty::Follow), "an operator has drained n2");
     assert!(world.restart(reserve).unwrap_err().contains("expired"));
 }
+
+#[test]
+fn reserved_nodes_lead_nothing_and_keep_the_drains_of_operators_when_the_restart_expires() {
+    let mut world = World::new(3, 6);
+    world.restart(RestartStep::Begin { id: 1, of: 3 }).unwrap();
+    let nodes = [(N1, Duty::Follow), (N2, Duty::Follow)].into();
+    world.restart(RestartStep::Reserve { id: 1, nodes, done: 0 }).unwrap();
+    world.pass(2);
+    assert!(world.shards.iter().all(|view| view.leader == N3), "{:?}", world.shards);
+
+    world.begin(Task::DrainLeaders(N2));
+    world.pass(60);
+    let leads = |node| world.shards.iter().filter(|view| view.leader == node).count();
+    assert_eq!((world.directory.restart(), leads(N1), leads(N2)), (None, 3, 0));
+}
