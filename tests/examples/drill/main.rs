@@ -8,6 +8,7 @@
 //! | `copies`, `copy_watch` | which copies each shard has and must have, at rest and while they move |
 //! | `topology`, `wan` | a seed's regions and zones, and the network between them |
 //! | `settings` | the settings that every process must have |
+//! | `arrangements` | the operator's drains, pins, pause and policy |
 //! | `site` | the nodes, the archiver and the history service, and what the drill has broken there |
 //! | `history` | the history service: on files for odd seeds, on PostgreSQL for even ones |
 //! | `gateway`, `game_server` | a region's standalone gateway; the server that guards claims |
@@ -15,6 +16,7 @@
 //! | `players` | the thread that plays |
 //! | `run` | one seed's run: its `procedures`, those of `accounts` among them, and the `checks` after each |
 
+mod arrangements;
 mod copies;
 mod copy_watch;
 mod dice;

@@ -7,6 +7,7 @@ mod procedures;
 
 pub use procedures::procedure_names;
 
+use crate::arrangements::Arrangements;
 use crate::dice::Dice;
 use crate::game_server::{GUARDS, GameServer};
 use crate::hoard::{self, HOARDER, Hoard};
@@ -36,6 +37,7 @@ pub struct Moment {
     pub time: SystemTime,
     pub snapshot: Snapshot,
     pub stored_origin: Option<Origin>,
+    pub arrangements: Arrangements,
 }
 
 /// A consumer of the feed.
@@ -58,6 +60,7 @@ pub struct Drill {
     moments: Vec<Moment>,
     /// `None` while the directory stores no settings.
     stored_origin: Option<Origin>,
+    arrangements: Arrangements,
     consumer: Consumer,
     guests: accounts::Guests,
     /// Whether the world has a player at the limits.
@@ -116,6 +119,7 @@ impl Drill {
             game_server,
             moments: Vec::new(),
             stored_origin: None,
+            arrangements: Arrangements::default(),
             consumer: Consumer::default(),
             guests: accounts::Guests::default(),
             has_hoard,
@@ -129,6 +133,7 @@ impl Drill {
         if previous.is_none() {
             drill.store_settings();
         }
+        drill.rearrange();
         drill
     }
 

@@ -19,6 +19,7 @@ impl Drill {
         let verified = self.site.cli().words("admin backup verify archive --json").expect(0).last_json();
         assert_eq!(verified["world"]["fields"], owners.len(), "the fresh backup is of another world");
         let snapshot = self.players.lock().model.snapshot();
-        self.moments.push(Moment { time: SystemTime::now(), snapshot, stored_origin: self.stored_origin });
+        let (stored_origin, arrangements) = (self.stored_origin, self.arrangements.clone());
+        self.moments.push(Moment { time: SystemTime::now(), snapshot, stored_origin, arrangements });
     }
 }

@@ -1,5 +1,6 @@
 //! Compares the cluster with the model. Each check polls, since deletions, payments and reports take a moment to arrive.
 
+mod arrangements;
 mod backup;
 mod copies;
 mod credentials;
@@ -21,6 +22,7 @@ impl Drill {
     pub fn check(&mut self) {
         self.site.check_processes();
         self.check_settings();
+        self.check_arrangements();
         self.play();
         if self.site.damaged().is_none() {
             self.await_copies();

@@ -2,7 +2,7 @@
 
 use crate::run::Drill;
 use crate::site::Damage;
-use cluster_tests::{LONG, until};
+use cluster_tests::{LONG, must, until};
 use paxos::NodeId;
 use serde_json::{Value, json};
 
@@ -36,7 +36,12 @@ impl Drill {
     /// The problems that `admin status` reports.
     pub fn reported_problems(&self) -> Vec<Value> {
         let answer = self.site.cli().words("admin status --json");
-        let status = answer.json();
+        let mut status = answer.json();
+        // The operator's own drains are no problem, once they are complete.
+        if let Some(conditions) = status.pointer_mut("/nodes/conditions").and_then(Value::as_object_mut) {
+            let drains = &self.arrangements.drains;
+            conditions.retain(|node, health| *health != json!({ "drained": drains.get(&must(node.parse())) }));
+        }
         let lists = ["/nodes/down", "/nodes/conditions", "/shards/short", "/policy/unmet/replicas", "/warnings"];
         let found = lists.into_iter().filter_map(|list| status.pointer(list).cloned());
         let mut problems: Vec<Value> = found.filter(|list| *list != json!([]) && *list != json!({})).collect();

@@ -51,6 +51,7 @@ impl Drill {
 
     fn obey(&mut self, words: &str) {
         match words.split(' ').collect::<Vec<_>>()[..] {
+            ref command if self.arrangements.is_undone_by(command) => {}
             ["history", ..] if !self.site.history().is_running() => self.site.history_mut().start(),
             ["admin", "backup", ..] if !self.site.has_archiver() => self.site.start_archiver(),
             // The service is starting.

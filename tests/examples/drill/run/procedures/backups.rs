@@ -67,11 +67,17 @@ impl Drill {
             self.log(&format!("    icefarm {}: status {:?}", words("first-keys"), answer.status));
         }
         self.maybe_interrupt(&words("data"));
+        // The new cluster has other nodes, and places every shard anew. So the command only lists the pins.
+        self.arrangements.drains.clear();
+        let pinned = std::mem::take(&mut self.arrangements.pinned);
         if !self.site.cluster().data().join("cluster.toml").exists() {
-            self.run(&words("data"));
+            let said = self.run(&words("data")).stderr;
+            assert!(pinned.iter().all(|shard| said.contains(&format!("admin pin {shard}\n"))), "{pinned:?}: {said}");
         }
         self.site.open();
         self.review_restored_settings();
+        self.check_arrangements();
+        self.rearrange();
     }
 
     /// Takes the model back to a restore point, and returns the options that select the point.
@@ -83,8 +89,8 @@ impl Drill {
             return String::new();
         }
 
-        let Moment { time, snapshot, stored_origin } = self.dice.pick(moments);
-        self.stored_origin = stored_origin;
+        let Moment { time, snapshot, stored_origin, arrangements } = self.dice.pick(moments);
+        (self.stored_origin, self.arrangements) = (stored_origin, arrangements);
         model.rewind(&snapshot);
         let skips_deletions = self.dice.one_in(2) && model.undelete_since(&snapshot);
         format!(" --at {}{}", rfc3339(time), if skips_deletions { " --skip-deletions" } else { "" })

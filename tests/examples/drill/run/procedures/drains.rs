@@ -61,6 +61,7 @@ impl Drill {
         } else {
             self.site.crash(node);
             self.run_interrupted(&format!("admin undrain {node}"));
+            self.arrangements.drains.remove(&node);
         }
     }
 
@@ -86,7 +87,7 @@ impl Drill {
     }
 
     /// Whether the other nodes can meet the policy.
-    fn is_dispensable(&self, node: NodeId) -> bool {
+    pub(super) fn is_dispensable(&self, node: NodeId) -> bool {
         let region = self.site.place(node).region;
         let others = self.site.running().iter().filter(|other| **other != node).map(|other| self.site.place(*other));
         let policy = self.site.cli().json("admin policy show", 0);

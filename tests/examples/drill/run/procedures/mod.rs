@@ -2,6 +2,7 @@
 //! so later procedures meet it.
 
 mod advice;
+mod arrangements;
 mod backups;
 mod drains;
 mod gateways;
@@ -65,6 +66,7 @@ static PROCEDURES: &[Procedure] = &[
     Procedure { name: "wipe a node", weight: 2, is_possible: Drill::may_lose_node, run: Drill::wipe_node },
     Procedure { name: "split or merge", weight: 3, is_possible: Drill::has_all_nodes, run: Drill::reshape },
     Procedure { name: "apply a policy", weight: 3, is_possible: Drill::has_all_nodes, run: Drill::apply_policy },
+    Procedure { name: "rearrange", weight: 3, is_possible: Drill::has_all_nodes, run: Drill::rearrange },
     Procedure { name: "ban", weight: 1, is_possible: Drill::has_spare_player, run: Drill::ban },
     Procedure { name: "revoke", weight: 1, is_possible: Drill::has_spare_player, run: Drill::revoke },
     Procedure { name: "delete", weight: 2, is_possible: Drill::has_spare_player, run: Drill::delete },

@@ -35,6 +35,7 @@ impl Drill {
         must(fs::write(self.site.folder().join("policy.toml"), policy));
         self.run("admin simulate --policy policy.toml --add 1");
         self.run_interrupted("admin policy apply policy.toml");
+        self.note_policy();
     }
 
     pub(super) fn reshape(&mut self) {

@@ -1,5 +1,6 @@
 //! Planned stops: `admin ok-to-stop`, and rolling restarts.
 
+use crate::arrangements::REPLICAS;
 use crate::run::{Drill, SETTLING};
 use cluster_tests::{LONG, Program, Signal, must, until};
 use paxos::NodeId;
@@ -102,6 +103,8 @@ impl Drill {
         let after = self.pids();
         assert!(before.iter().all(|(node, pid)| after[node] != *pid), "a process is left: {before:?}, {after:?}");
         self.check_restart_has_ended();
+        // The other procedures count on every running node to hold replicas.
+        self.undrain_all(REPLICAS);
     }
 
     fn interrupt_restart(&mut self, interruption: Interruption) {
@@ -110,6 +113,10 @@ impl Drill {
         self.site.await_ready();
 
         if interruption.with == Signal::KILL {
+            // The next run may as well wait until the reservation has expired.
+            if self.dice.one_in(3) {
+                return;
+            }
             self.run("admin rolling-restart --cancel");
         }
         self.check_restart_has_ended();
@@ -149,6 +156,7 @@ impl Drill {
     fn take_turn(&mut self, node: NodeId) {
         self.play();
         self.check_ok_to_stop(node);
+        self.maybe_drain_during_turn(node);
 
         // Waiting for the node is left to the rolling restart.
         self.log(&format!("    {node} is restarted"));
@@ -157,18 +165,15 @@ impl Drill {
         must(fs::remove_file(self.turn_file(node)));
     }
 
-    /// Neither a reservation nor a drain is left.
-    fn check_restart_has_ended(&self) {
-        until("no node is drained", LONG, || {
-            let status = self.status();
-            // The reservation would end by itself, so it must be gone at once.
-            assert_eq!(status["controls"]["restart"], json!(null), "a rolling restart is still under way");
-
-            // Only the controller knows about drains, and about balancing.
-            let is_known = !status["balancing"].is_null();
-            let is_drained = status["nodes"]["conditions"].to_string().contains("drained");
-            if is_known && !is_drained { Ok(()) } else { Err(status.to_string()) }
+    /// Neither a reservation nor a drain of the restart is left.
+    fn check_restart_has_ended(&mut self) {
+        // The reservation would end by itself, so it must be gone at once.
+        let controls = until("the directory answers", LONG, || match self.status() {
+            status if status["controls"].is_null() => Err(status.to_string()),
+            mut status => Ok(status["controls"].take()),
         });
+        assert_eq!(controls["restart"], json!(null), "a rolling restart is still under way");
+        self.check_arrangements();
     }
 
     fn turn_file(&self, node: NodeId) -> PathBuf {

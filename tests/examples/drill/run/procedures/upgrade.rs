@@ -31,7 +31,7 @@ impl Drill {
     pub fn upgrade(&mut self) {
         self.log("upgrade from the last release");
         self.site.set_program(&self.program);
-        // Below feature level 6 there is no reservation, so nothing would end the drain of a killed restart.
+        // Below feature level 7, the end of a killed restart also undoes a drain of leaders that was ordered during its turn.
         self.roll(&[Signal::TERM]);
 
         // The order varies, so that each service must hold the level alone in some seeds.
