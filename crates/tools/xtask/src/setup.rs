@@ -46,8 +46,9 @@ const FOR_ENGINES: [Needed; 3] = [
 ];
 
 /// The programs for testing the gateway behind a proxy.
-const FOR_PROXYING: [Needed; 2] = [
+const FOR_PROXYING: [Needed; 3] = [
     Needed { program: "/usr/sbin/nginx", why: "the gateway is tested behind it", packages: &["nginx-light"] },
+    Needed { program: "/usr/sbin/haproxy", why: "the gateway is tested behind it", packages: &["haproxy"] },
     Needed { program: "openssl", why: "it makes the certificate that nginx shows", packages: &["openssl"] },
 ];
 

@@ -7,6 +7,7 @@
 //! | `screen` | changes outside a screen are held back |
 //! | `slow_viewers` | viewers that read nothing, or send too much |
 //! | `proxy` | nodes behind nginx: a restart, names in paths, a password prompt, quiet sockets |
+//! | `load_balancers` | the manual's recipes for nginx and `HAProxy`, while a gateway stops or falls silent |
 //! | `outgoing_proxy` | which requests `http_proxy` takes |
 //! | `path_names` | names that a path cannot hold |
 //! | `socket_commands` | commands over a WebSocket |
@@ -22,6 +23,7 @@ mod api;
 mod follows;
 mod idempotency_keys;
 mod invalid_messages;
+pub mod load_balancers;
 mod operations;
 mod outgoing_proxy;
 mod path_names;
