@@ -69,8 +69,8 @@ ingress:
   host: ""
   className: ""
   tlsSecret: ""
-  # Has ingress-nginx send neighbours to the same gateway. The controller must define $icefarm_area first, as in docs/kubernetes.md, or all
-  # requests go to one gateway.
+  # Has the HAProxy Kubernetes Ingress Controller send neighbours to the same gateway. The retired ingress-nginx must define $icefarm_area
+  # first, as in docs/kubernetes.md, or all requests go to one gateway.
   byArea: false
   annotations: {}
 

@@ -51,17 +51,26 @@ securityContext:
 
 {{- define "icefarm.spread" -}}
 {{- $zone := "topology.kubernetes.io/zone" }}
-{{- $selector := dict "matchLabels" (include "icefarm.selector" . | fromYaml) | toJson -}}
+{{- $selector := dict "matchLabels" (include "icefarm.selector" . | fromYaml) | toJson }}
+{{- $spread := printf "labelSelector: %s" $selector }}
+{{- $avoid := $spread }}
+{{- /* A Deployment places new pods while the old ones run, so only those of the new revision may count. A StatefulSet deletes first. */}}
+{{- if eq (index . 1) "gateway" }}
+  {{- $spread = printf "%s, matchLabelKeys: [pod-template-hash]" $spread }}
+  {{- if semverCompare ">=1.31.0-0" (first .).Capabilities.KubeVersion.Version }}
+    {{- $avoid = $spread }}
+  {{- end }}
+{{- end -}}
 topologySpreadConstraints:
-  - { topologyKey: kubernetes.io/hostname, maxSkew: 1, whenUnsatisfiable: ScheduleAnyway, labelSelector: {{ $selector }} }
+  - { topologyKey: kubernetes.io/hostname, maxSkew: 1, whenUnsatisfiable: ScheduleAnyway, {{ $spread }} }
 {{- if eq (first .).Values.zoneSpread "ScheduleAnyway" }}
 {{- /* A second constraint would switch the first off on machines without a zone: the scheduler ignores those that lack any key. */}}
 affinity:
   podAntiAffinity:
     preferredDuringSchedulingIgnoredDuringExecution:
-      - { weight: 100, podAffinityTerm: { topologyKey: {{ $zone }}, labelSelector: {{ $selector }} } }
+      - { weight: 100, podAffinityTerm: { topologyKey: {{ $zone }}, {{ $avoid }} } }
 {{- else }}
-  - { topologyKey: {{ $zone }}, maxSkew: 1, whenUnsatisfiable: {{ quote (first .).Values.zoneSpread }}, labelSelector: {{ $selector }} }
+  - { topologyKey: {{ $zone }}, maxSkew: 1, whenUnsatisfiable: {{ quote (first .).Values.zoneSpread }}, {{ $spread }} }
 {{- end }}
 {{- end }}
 

@@ -23,7 +23,12 @@ metadata:
   {{- include "icefarm.metadata" $this | nindent 2 }}
   {{- $annotations := .annotations }}
   {{- if .byArea }}
-  {{- $annotations = merge (dict) (.annotations | default dict) (dict "nginx.ingress.kubernetes.io/upstream-hash-by" "$icefarm_area") }}
+  {{- $byArea := dict
+    "haproxy.org/load-balance" "url_param area"
+    "haproxy.org/backend-config-snippet" "hash-type consistent\nhash-balance-factor 125\noption redispatch 1\n"
+    "nginx.ingress.kubernetes.io/upstream-hash-by" "$icefarm_area"
+  }}
+  {{- $annotations = merge (dict) (.annotations | default dict) $byArea }}
   {{- end }}
   annotations: {{ toJson $annotations }}
 spec:

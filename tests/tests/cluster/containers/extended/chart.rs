@@ -5,7 +5,7 @@ use super::kubelet::Pod;
 use super::site::{ADMIN, NODES, Site, sites};
 use super::*;
 use cluster_tests::copy;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 #[test]
 #[ignore = "needs root, Kubernetes and Helm"]
@@ -48,6 +48,59 @@ fn pods_spread_over_machines_without_a_zone() {
         if machines.len() == 3 { Ok(machines) } else { Err(pods.to_string()) }
     });
     assert_eq!(machines.iter().collect::<BTreeSet<_>>().len(), 3, "{machines:?}");
+}
+
+/// In kubernetes#98215, the scheduler counted the pods that an update was about to delete.
+#[test]
+#[ignore = "needs Kubernetes and Helm"]
+fn gateways_stay_on_three_machines_through_updates_and_restarts() {
+    let mut plane = ControlPlane::start();
+    plane.start_controllers();
+    for (name, cores) in [("large", "16"), ("small", "8"), ("other", "8")] {
+        let room = json!({"cpu": cores, "memory": format!("{cores}0Gi"), "pods": "100"});
+        let labels = json!({"kubernetes.io/hostname": name, "topology.kubernetes.io/zone": name, "pool": "public"});
+        let status = json!({"capacity": room, "allocatable": room});
+        plane.create("/api/v1/nodes", &json!({"metadata": {"name": name, "labels": labels}, "status": status}));
+    }
+    let _ = plane.cli().words(&format!("cluster init farm --shards 8 {}", sites(3))).expect(0);
+
+    let mut former = BTreeMap::new();
+    let mut check_update = |what: &str| {
+        former = until(what, 3 * LONG, || replace_gateways(&plane, &former));
+        assert_eq!(former.values().collect::<BTreeSet<_>>().len(), 3, "after {what}: {former:?}");
+    };
+    for (nth, zone_spread) in ["ScheduleAnyway", "ScheduleAnyway", "DoNotSchedule"].into_iter().enumerate() {
+        let values = json!({
+            "image": format!("icefarm:{nth}"), "zoneSpread": zone_spread, "nodes": {"updateStrategy": "OnDelete"},
+            "gateways": {"replicas": 3, "nodeSelector": {"pool": "public"}},
+        });
+        let _ = plane.helm("farm", &values).expect(0);
+        check_update(&format!("update {nth}"));
+        plane.kubectl("rollout restart deployment/farm-gateway");
+        check_update(&format!("restart {nth}"));
+    }
+}
+
+/// Acts as the gateways' kubelet. Returns the machine of each pod, once three are ready and none of the `former` is left.
+fn replace_gateways(
+    plane: &ControlPlane,
+    former: &BTreeMap<String, String>,
+) -> Result<BTreeMap<String, String>, String> {
+    let pods = plane.get(&format!("{CORE}/pods?labelSelector=app.kubernetes.io/component%3Dgateway"));
+    let mut machines = BTreeMap::new();
+    for pod in list(&pods["items"]) {
+        let name = text(&pod["metadata"]["name"]);
+        let Some(machine) = pod["spec"]["nodeName"].as_str() else { continue };
+        if !pod["metadata"]["deletionTimestamp"].is_null() {
+            plane.request(&format!("DELETE {CORE}/pods/{name}"), &json!({"gracePeriodSeconds": 0}));
+        } else if pod["status"]["phase"] != "Running" {
+            let status = json!({"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]});
+            plane.request(&format!("PATCH {CORE}/pods/{name}/status"), &json!({"status": status}));
+        } else if !former.contains_key(name) {
+            machines.insert(name.to_owned(), machine.to_owned());
+        }
+    }
+    if machines.len() == 3 && list(&pods["items"]).len() == 3 { Ok(machines) } else { Err(format!("{machines:?}")) }
 }
 
 fn install(site: &mut Site) {
@@ -192,6 +245,11 @@ fn the_api_server_accepts_every_option_and_the_chart_refuses_mistakes() {
 
     let ingress = plane.get("/apis/networking.k8s.io/v1/namespaces/games/ingresses/farm-public");
     assert_eq!(ingress["metadata"]["annotations"]["nginx.ingress.kubernetes.io/upstream-hash-by"], "$icefarm_area");
+    // No controller runs here, so these lines must be those of the manual's recipe, which is tested with HAProxy itself.
+    let annotation = |name: &str| text(&ingress["metadata"]["annotations"][format!("haproxy.org/{name}")]);
+    let backend = format!("balance {}\n{}", annotation("load-balance"), annotation("backend-config-snippet"));
+    let recipe = crate::gateway::load_balancers::recipe("haproxy");
+    assert!(backend.lines().all(|line| recipe.lines().any(|tested| tested.trim() == line)), "{backend}");
 
     let monitoring = "/apis/monitoring.coreos.com/v1/namespaces/games";
     let rules = plane.get(&format!("{monitoring}/prometheusrules/farm-alerts"));
