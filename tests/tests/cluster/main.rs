@@ -18,7 +18,7 @@
 //! | `slow_clients`, `invalid_frames` | clients that misbehave, and invalid input from the network |
 //! | `shares` | who gives way when connections, memory or the nodes' time run short |
 //! | `node_failures`, `trades` | claims and trades while nodes are killed or paused |
-//! | `partitions`, `regions`, `zones` | links that are cut, emulated distances, and a region that is lost |
+//! | `partitions`, `cut_links`, `regions`, `zones` | links that are cut, emulated distances, and a region that is lost |
 //! | `consistency` | cheers, SLAs and the audit, in a region that is cut off |
 //! | `damaged_disks`, `full_disks`, `restored_copies`, `repair` | damaged, full and restored data directories |
 //! | `backups`, `lost_majority` | backup, restore, and recovery without a majority |
@@ -47,6 +47,7 @@ mod cli_market;
 mod consistency;
 mod containers;
 mod crowd;
+mod cut_links;
 mod damaged_disks;
 mod database;
 mod disasters;

@@ -26,7 +26,7 @@ fn start(name: &str, nodes: u32) -> Cluster {
 }
 
 /// The same with three nodes whose leaders change only if they have to.
-fn start_with_stable_leaders(name: &str) -> Cluster {
+pub fn start_with_stable_leaders(name: &str) -> Cluster {
     let cluster = start_on_network(Cluster::prepare_exclusive(name, Size { nodes: 3, shards: 8 }), &[SLOW_ELECTIONS]);
     cluster.pin_leaders();
     cluster

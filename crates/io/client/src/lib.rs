@@ -49,9 +49,9 @@ pub use client_proto::{
 };
 #[doc(hidden)]
 pub use client_proto::{ChunkUpdate, Delay, Freshness, Notice, Now, TilesUpdate};
-pub use client_proto::{ShardStatus, Shards};
 #[doc(hidden)]
 pub use client_proto::{Cluster, Failure};
+pub use client_proto::{ShardStatus, Shards};
 #[doc(hidden)]
 pub use direct::Unanswered;
 pub use documents::{ChangeReply, DocumentRead};

@@ -274,7 +274,12 @@ impl FailureDetector {
 
     /// Whether `node` is reachable over a link that does not flap.
     pub fn is_steady(&self, now: Mono, node: NodeId) -> bool {
-        self.is_reachable(now, node) && self.peers.get(&node).is_none_or(|peer| now >= peer.flaps_until)
+        self.is_reachable(now, node) && !self.flaps(now, node)
+    }
+
+    /// Whether the link to `node` has lately failed twice.
+    pub fn flaps(&self, now: Mono, node: NodeId) -> bool {
+        self.peers.get(&node).is_some_and(|peer| now < peer.flaps_until)
     }
 
     /// Whether `peer` has last reported that it reaches `node`.

@@ -105,9 +105,17 @@ impl Cluster {
         self.health.relays().filter(move |(_, shards)| shards.binary_search(&shard).is_ok()).map(|(node, _)| node)
     }
 
-    /// The shards that are served beyond a cut link.
-    pub fn relayed_shards(&self) -> BTreeSet<ShardId> {
-        self.health.relays().flat_map(|(_, shards)| shards).copied().collect()
+    /// Whether `node` is a steady way to the `leader` of `shard`, or to one that this node does not know.
+    pub fn is_detour(&self, now: Mono, node: NodeId, shard: ShardId, leader: Option<NodeId>) -> bool {
+        let reaches_leader = leader.is_some_and(|leader| self.detector.peer_reaches(node, leader));
+        self.detector.is_steady(now, node) && (reaches_leader || self.relays(shard).any(|relay| relay == node))
+    }
+
+    /// The shards that are served beyond a link that is cut or flaps.
+    pub fn shards_beyond_bad_links(&self, now: Mono) -> BTreeSet<ShardId> {
+        let flapping = self.close_peers().filter(|peer| self.detector.flaps(now, *peer));
+        let relayed = self.health.relays().map(|(_, shards)| shards);
+        flapping.filter_map(|peer| self.health.served_by(peer)).chain(relayed).flatten().copied().collect()
     }
 
     /// Whether `node` has not reported a stalled or a full disk.

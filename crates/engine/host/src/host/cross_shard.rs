@@ -50,17 +50,13 @@ impl Host {
 
     /// The leader of the shard that holds `bucket`, as far as this node knows. If the link to it is cut or flaps, a voter that reaches it.
     fn next_hop_to(&self, now: Mono, bucket: Bucket) -> (NodeId, ShardId) {
-        let (info, detector) = (self.routing.map().shard_of(bucket), self.cluster.detector());
+        let info = self.routing.map().shard_of(bucket);
         let followed = self.replicas.get(info.shard).and_then(Replica::leader);
         let leader = followed.or_else(|| self.cluster.latest_server(info));
 
-        let is_detour = |voter: &NodeId| {
-            let reaches_leader = leader.is_some_and(|leader| detector.peer_reaches(*voter, leader));
-            detector.is_steady(now, *voter)
-                && (reaches_leader || self.cluster.relays(info.shard).any(|relay| relay == *voter))
-        };
-        let direct = leader.filter(|leader| detector.is_steady(now, *leader));
-        let detour = || info.voters.iter().copied().find(is_detour);
+        let direct = leader.filter(|leader| self.cluster.detector().is_steady(now, *leader));
+        let detour =
+            || info.voters.iter().copied().find(|voter| self.cluster.is_detour(now, *voter, info.shard, leader));
         let guess = || info.voters[self.guess() % info.voters.len()];
         (direct.or_else(detour).or(leader).unwrap_or_else(guess), info.shard)
     }

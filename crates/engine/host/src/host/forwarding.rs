@@ -70,12 +70,13 @@ impl Host {
         }
     }
 
-    /// Keeps the replicas current whose leaders are beyond a cut link. They would otherwise show the same land until the link is back.
-    pub(super) fn poll_relays(&mut self) {
-        for shard in self.cluster.relayed_shards() {
+    /// Keeps the replicas current whose leaders are beyond a bad link. They would otherwise show the same land while the link is down.
+    pub(super) fn poll_relays(&mut self, now: Mono) {
+        for shard in self.cluster.shards_beyond_bad_links(now) {
             let Some(replica) = self.replicas.touch(shard) else { continue };
-            if let Some(relay) = self.cluster.relays(shard).find(|node| replica.paxos().configuration().contains(*node))
-            {
+            let is_detour = |member: &NodeId| self.cluster.is_detour(now, *member, shard, replica.leader());
+            let relay = replica.paxos().configuration().members().find(is_detour);
+            if let Some(relay) = relay {
                 replica.poll_member(relay);
             }
         }

@@ -156,7 +156,7 @@ impl Host {
         self.forwarding.begin_round();
         self.abandon_forwarded(now.mono, &[]);
         if self.disk_state(now.mono) == DiskState::Sound {
-            self.poll_relays();
+            self.poll_relays(now.mono);
         }
         self.poll_status(now);
     }

@@ -123,9 +123,7 @@ impl Views<'_> {
                 ProcessFault::SettingsOverridden => (format!("stored settings are overridden on {about}"), SETTINGS),
                 ProcessFault::DiskStalled => (format!("the disk of {about} is stalled"), "A slow disk"),
                 ProcessFault::DiskFull => (format!("the disk of {about} is full"), "The disk is full"),
-                ProcessFault::CutOff => {
-                    (format!("a link that is cut or keeps failing separates {about}"), "A partition")
-                }
+                ProcessFault::CutOff => (format!("a link of {about} is cut or keeps failing"), "A partition"),
                 ProcessFault::RetentionDelayed => {
                     ("the history's database keeps expired events".to_owned(), "Retention is delayed")
                 }

@@ -72,7 +72,7 @@ impl Node {
                 let running = report.unreached.iter().filter(|node| self.host.hears_steadily(now.mono, **node));
                 let running: Vec<String> = running.map(ToString::to_string).collect();
                 if !running.is_empty() {
-                    report.state.faults.insert(ProcessFault::CutOff, format!("from {}", running.join(", ")));
+                    report.state.faults.insert(ProcessFault::CutOff, format!("to {}", running.join(", ")));
                 }
                 self.processes.record(now.mono, report, self.clients.level(conn));
                 return AnswerBody::Changed;

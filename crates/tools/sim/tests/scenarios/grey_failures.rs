@@ -155,6 +155,24 @@ fn replica_that_cannot_hear_its_leader_keeps_up_through_another_follower() {
     recover_and_check(&mut cluster);
 }
 
+#[test]
+fn replica_behind_a_link_that_flaps_does_not_wait_to_notice_the_next_outage() {
+    let mut cluster = led_by_n3();
+    for _ in 0..2 {
+        cluster.partition(&CUT);
+        cluster.run_for(2 * SECOND);
+        cluster.heal();
+        cluster.run_for(2 * SECOND);
+    }
+    cluster.partition(&CUT);
+    let field = claim_nth(&mut cluster, 2, 0);
+    cluster.run_for(600 * MS);
+
+    let op = read(&mut cluster, 1, field, Level::Eventual, Some(N2));
+    assert_eq!(owner(result(&mut cluster, 1, op, 1)), Some(name(&cluster, 2)));
+    recover_and_check(&mut cluster);
+}
+
 /// After hashicorp/raft#503 and #612.
 #[test]
 fn node_whose_disk_hangs_under_load_sends_its_readers_elsewhere_and_catches_up_afterwards() {
