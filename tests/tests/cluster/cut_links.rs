@@ -42,7 +42,7 @@ fn node_that_cannot_reach_the_leader_serves_its_players_and_enforces_a_revocatio
     cluster.wait_metric(N1, FORWARDED, |requests| requests >= 2);
 
     // Only n1 reaches both others.
-    let _ = cli.words("admin ok-to-stop n1").expect(3).mentions(&["does not hear"]);
+    let _ = cli.words("admin ok-to-stop n1").expect(3).mentions(&["n2 does not"]);
     cli.retry("admin ok-to-stop n2");
 
     cli.retry("admin player revoke sid");

@@ -1,6 +1,6 @@
 //! `admin status`, `/readyz` and the metrics agree with what a client experiences.
 
-use cluster_tests::{Cluster, N1, N2, N3, Size, THREE, must, until_contains};
+use cluster_tests::{Cluster, LONG, N1, N2, N3, Size, SmallDisk, THREE, must, until_contains};
 use paxos::NodeId;
 
 #[test]
@@ -56,10 +56,29 @@ fn disk_whose_writes_time_out_is_reported_and_does_not_count_for_a_stop() {
     cluster.cli().json("claim 30980,8190 --as scrat", 0);
 
     until_contains("a write to the log has timed out", || cluster.log(N2));
-    until_contains("the disk has caught up", || cluster.log(N2));
-
     cluster.wait_unready(N2, "is stalled");
     until_contains("the disk of n2 is stalled", || cluster.cli().words("admin status").stdout);
     let _ = cluster.cli().words("admin ok-to-stop n1").expect(3).mentions(&["n2 has a stalled disk"]);
     cluster.cli().retry("admin ok-to-stop n2");
+}
+
+#[test]
+#[ignore = "needs root and mkfs.ext4"]
+fn disk_that_hangs_in_an_idle_cluster_is_reported_until_it_is_back() {
+    let mut cluster = Cluster::prepare("hung-disk", Size { nodes: 3, shards: 1 });
+    cluster.found();
+    cluster.configure(N2, &["segment_mib = 1"]);
+    let disk = must(SmallDisk::mount_image(&cluster.home(N2).join("data"), 64 << 20, &cluster.folder().join("disk")));
+    cluster.run_nodes(&THREE);
+    let stalled = r#"icefarm_process_fault{fault="disk_stalled"}"#;
+
+    must(disk.freeze());
+    cluster.wait_metric(N2, stalled, |fault| fault == 1);
+    cluster.cli().json("claim 30980,8190 --as scrat", 0);
+
+    must(disk.thaw());
+    until_contains("the disk has caught up", || cluster.log(N2));
+    cluster.wait_metric(N2, stalled, |fault| fault == 0);
+    cluster.wait_ready(&THREE, LONG);
+    cluster.cli().retry("admin ok-to-stop n1");
 }
