@@ -13,13 +13,14 @@ fn bench(place: &Cluster, words: &str) -> Command {
 
 #[test]
 #[ignore = "needs root and iproute2"]
-fn a_crash_a_cut_and_a_hung_disk_lose_and_double_no_command() {
+fn a_crash_a_cut_and_disk_faults_lose_and_double_no_command() {
     let place = Cluster::prepare("faults", SMALL);
-    let answer = cli::run(&mut bench(&place, "--json --shards 4 --seconds 2 --fault crash,cut-gateway,hung-leader"));
+    let answer =
+        cli::run(&mut bench(&place, "--json --shards 4 --seconds 2 --fault crash,cut-gateway,hung-leader,full-leader"));
     let report = answer.expect(0).json();
 
     let faults = report["faults"].as_array().expect("a list");
-    assert_eq!(faults.len(), 3, "{report}");
+    assert_eq!(faults.len(), 4, "{report}");
     for fault in faults {
         assert!(fault["acknowledged"].as_u64() > Some(0) && fault["lost"] == 0 && fault["doubled"] == 0, "{fault}");
         for gateway in (0..4).map(|nth| &fault["gateways"][nth]) {
@@ -40,9 +41,11 @@ fn ctrl_c_during_a_hung_disk_leaves_no_node_mount_or_network() {
     let mut bench = Program::start("icefarm-load", &mut bench(&place, "--shards 4 --fault hung-leader"));
     let home = place.data().join("hung-leader/n1");
 
-    // Ordinary syncs block a thread too, so wait for a scrape from after the start of the fault.
-    let pid = until("n1 is blocked on its disk", 3 * LONG, || {
-        fs::metadata(home.with_file_name("scrapes/n2-10.txt")).map_err(|error| error.to_string())?;
+    until("the disk is frozen", 3 * LONG, || match bench.stderr() {
+        said if said.contains("the fault has begun") => Ok(()),
+        said => Err(said),
+    });
+    let pid = until("n1 is blocked on its disk", LONG, || {
         let pid: u32 = must(must(fs::read_to_string(home.join("pid"))).trim().parse());
         let threads = must(fs::read_dir(format!("/proc/{pid}/task"))).flatten();
         let mut states = threads.filter_map(|thread| fs::read_to_string(thread.path().join("stat")).ok());

@@ -51,7 +51,7 @@ pub async fn bench(args: &FailoverArgs) -> Result<(), Failure> {
         eprintln!("{}: {}", fault.name, fault.about);
         let mut stage = Stage::start(fault, program.path(), shards, args.common.data_of(fault.name)).await?;
         let client = stage.connect().await?;
-        let observed = observe(args, &mut stage, &client).await;
+        let observed = Box::pin(observe(args, &mut stage, &client)).await;
         client.close().await;
 
         let report = Report::new(fault, &observed?);
@@ -82,10 +82,11 @@ async fn observe(args: &FailoverArgs, stage: &mut Stage, client: &Client) -> Res
         let before = players.play(BEFORE_S).await?;
         stage.cause()?;
         let began = Instant::now();
+        eprintln!("the fault has begun");
         // The fault lasts until its last command has ended, so that the healing rescues none.
         let during = tokio::select! {
             played = players.play(args.seconds) => played?,
-            Err(failure) = stage.sustain() => return Err(failure),
+            Err(failure) = stage.sustain(client) => return Err(failure),
             Err(failure) = monitor.watch(began) => return Err(failure),
         };
         stage.heal()?;

@@ -92,7 +92,7 @@ impl Players {
 
         // A player's first request fetches its token and opens its connection.
         let read = Job::Ask(Read::Field(players.fields[0]), ReadOptions::strong());
-        for batch in Vec::from_iter(0..count as usize).chunks(RATE as usize) {
+        for batch in (0..count as usize).collect::<Vec<_>>().chunks(RATE as usize) {
             batch.iter().try_for_each(|nth| players.begin(*nth, read.clone()))?;
             for _ in batch {
                 players

@@ -1,25 +1,30 @@
 //! Three nodes and a standalone gateway, each in a network namespace of its own. This process reaches them all, whatever is cut.
 
 use super::kinds::{Effect, Fault, G1, N1, N2, N3, Victim};
+use crate::bench::drive::claim_all;
 use client::{Client, Profile};
 use generator::cluster::LIVE_TOML;
+use generator::common::fresh_land::{self, FreshLand};
 use generator::protocol::http::{Connection, Request, Response};
 use generator::wait::wait_until;
-use generator::{Failure, Usage};
+use generator::{Failure, NoAnswer, Usage};
 use harness::{Cluster, Network, Process, Signal, Size, SmallDisk, TempDir};
 use paxos::NodeId;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 use std::{fs, io};
-use tokio::time::{Instant, interval_at, timeout};
+use tokio::time::{Instant, interval_at, sleep, timeout};
 
 const NODES: [NodeId; 3] = [N1, N2, N3];
 const DISK_BYTES: u64 = 1 << 30;
 /// A disk that is filled is in memory, and so is all that fills it.
 const FULL_DISK_BYTES: u64 = 64 << 20;
-/// A node allocates its space in advance. With the default sizes, a modest load would need no more of it within an hour.
+/// With the default sizes, it would take a long burst of claims to use up the space that a node has allocated.
 const SMALL_ALLOCATIONS: [&str; 2] = ["segment_mib = 1", "checkpoint_kib = 1"];
+/// The claims that make a node need space, and the pause after them.
+const BURST: usize = 2_000;
+const BURST_INTERVAL: Duration = Duration::from_millis(100);
 /// How long a flapping link stays down, and then up.
 const FLAP: Duration = Duration::from_secs(2);
 const START_TIMEOUT: Duration = Duration::from_secs(90);
@@ -174,16 +179,41 @@ impl Stage {
         }
     }
 
-    /// Keeps a flapping link flapping until the future is dropped. The other faults last by themselves.
-    pub async fn sustain(&self) -> Result<(), Failure> {
+    /// Does what the fault needs in order to last, until the future is dropped.
+    pub async fn sustain(&self, client: &Client) -> Result<(), Failure> {
+        match self.fault.effect {
+            Effect::Flap(_) => self.flap().await,
+            Effect::FullDisk => self.keep_full(client).await,
+            Effect::Crash | Effect::Pause | Effect::Cut(_) | Effect::HungDisk => Ok(()),
+        }
+    }
+
+    async fn flap(&self) -> Result<(), Failure> {
         let mut flips = interval_at(Instant::now() + FLAP, FLAP);
-        while matches!(self.fault.effect, Effect::Flap(_)) {
+        loop {
             flips.tick().await;
             self.network.heal()?;
             flips.tick().await;
             self.cause()?;
         }
-        Ok(())
+    }
+
+    /// A node has allocated space in advance, and frees more by dropping old log. The players alone might not use that up during the
+    /// fault. So whenever n1 does not report a full disk, its disk is filled again, and a burst of claims makes it write.
+    async fn keep_full(&self, client: &Client) -> Result<(), Failure> {
+        // The players' land is in the northern half of the world.
+        let mut land = FreshLand::new(client.terrain(), fresh_land::ALL / 2);
+        let (n1, player) = (self.gateways().swap_remove(0), "filler".parse()?);
+        loop {
+            let metrics = n1.get("/metrics").await;
+            if metrics.is_ok_and(|page| String::from_utf8_lossy(&page.body).contains("\nicefarm_disk_full 0\n")) {
+                self.cause()?;
+                let claimed = claim_all(client, &mut land.take(BURST).into_iter().map(|field| (player, field))).await;
+                // The players' commands show whether the cluster answers.
+                claimed.or_else(|failure| if failure.is::<NoAnswer>() { Ok(()) } else { Err(failure) })?;
+            }
+            sleep(BURST_INTERVAL).await;
+        }
     }
 
     /// Ends the fault, and starts n1 again if it has ended.
