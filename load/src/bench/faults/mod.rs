@@ -30,6 +30,7 @@ use monitor::Monitor;
 use players::{Players, VIEW};
 use report::{Observations, Report};
 use stage::Stage;
+use std::cell::Cell;
 use std::time::Duration;
 use tokio::time::Instant;
 use viewer::Viewer;
@@ -81,16 +82,16 @@ async fn observe(args: &FailoverArgs, stage: &mut Stage, client: &Client) -> Res
     let play = async {
         let before = players.play(BEFORE_S).await?;
         stage.cause()?;
-        let began = Instant::now();
+        let began = Cell::new(Instant::now());
         eprintln!("the fault has begun");
         // The fault lasts until its last command has ended, so that the healing rescues none.
         let during = tokio::select! {
             played = players.play(args.seconds) => played?,
-            Err(failure) = stage.sustain(client) => return Err(failure),
-            Err(failure) = monitor.watch(began) => return Err(failure),
+            Err(failure) = stage.sustain(client, &began) => return Err(failure),
+            Err(failure) = monitor.watch(&began) => return Err(failure),
         };
         stage.heal()?;
-        Ok((before, began, during, players.play(healed_s).await?))
+        Ok((before, began.get(), during, players.play(healed_s).await?))
     };
     let (before, began, during, healed) = tokio::select! {
         played = play => played?,

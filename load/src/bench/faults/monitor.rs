@@ -5,7 +5,7 @@ use futures_util::future::join_all;
 use generator::Failure;
 use harness::Process;
 use serde::Serialize;
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::fs;
 use std::path::PathBuf;
 use std::process::Command;
@@ -62,7 +62,7 @@ impl Monitor {
     }
 
     /// Polls until the future is dropped. Times count from `began`.
-    pub async fn watch(&self, began: Instant) -> Result<(), Failure> {
+    pub async fn watch(&self, began: &Cell<Instant>) -> Result<(), Failure> {
         tokio::try_join!(self.watch_status(began), self.watch_readiness(began)).map(drop)
     }
 
@@ -86,20 +86,20 @@ impl Monitor {
         self.signs.into_inner()
     }
 
-    async fn watch_status(&self, began: Instant) -> Result<(), Failure> {
+    async fn watch_status(&self, began: &Cell<Instant>) -> Result<(), Failure> {
         loop {
             let printed = self.status().await?;
-            note_warnings(&mut self.signs.borrow_mut().warnings, &self.healthy, &printed, began.elapsed());
+            note_warnings(&mut self.signs.borrow_mut().warnings, &self.healthy, &printed, began.get().elapsed());
             sleep(POLL_INTERVAL).await;
         }
     }
 
-    async fn watch_readiness(&self, began: Instant) -> Result<(), Failure> {
+    async fn watch_readiness(&self, began: &Cell<Instant>) -> Result<(), Failure> {
         let mut ticks = interval(POLL_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             ticks.tick().await;
-            let at_s = began.elapsed().as_secs_f64();
+            let at_s = began.get().elapsed().as_secs_f64();
             let responses = join_all(self.gateways.iter().map(|gateway| gateway.get("/readyz"))).await;
             for (readiness, response) in self.signs.borrow_mut().readiness.iter_mut().zip(responses) {
                 readiness.polls += 1;

@@ -10,6 +10,7 @@ use generator::wait::wait_until;
 use generator::{Failure, NoAnswer, Usage};
 use harness::{Cluster, Network, Process, Signal, Size, SmallDisk, TempDir};
 use paxos::NodeId;
+use std::cell::Cell;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
@@ -179,11 +180,11 @@ impl Stage {
         }
     }
 
-    /// Does what the fault needs in order to last, until the future is dropped.
-    pub async fn sustain(&self, client: &Client) -> Result<(), Failure> {
+    /// Does what the fault needs in order to last, until the future is dropped. Moves `began` forward while the fault has no effect yet.
+    pub async fn sustain(&self, client: &Client, began: &Cell<Instant>) -> Result<(), Failure> {
         match self.fault.effect {
             Effect::Flap(_) => self.flap().await,
-            Effect::FullDisk => self.keep_full(client).await,
+            Effect::FullDisk => self.keep_full(client, began).await,
             Effect::Crash | Effect::Pause | Effect::Cut(_) | Effect::HungDisk => Ok(()),
         }
     }
@@ -200,13 +201,19 @@ impl Stage {
 
     /// A node has allocated space in advance, and frees more by dropping old log. The players alone might not use that up during the
     /// fault. So whenever n1 does not report a full disk, its disk is filled again, and a burst of claims makes it write.
-    async fn keep_full(&self, client: &Client) -> Result<(), Failure> {
+    async fn keep_full(&self, client: &Client, began: &Cell<Instant>) -> Result<(), Failure> {
         // The players' land is in the northern half of the world.
         let mut land = FreshLand::new(client.terrain(), fresh_land::ALL / 2);
         let (n1, player) = (self.gateways().swap_remove(0), "filler".parse()?);
+        let mut has_been_full = false;
         loop {
-            let metrics = n1.get("/metrics").await;
-            if metrics.is_ok_and(|page| String::from_utf8_lossy(&page.body).contains("\nicefarm_disk_full 0\n")) {
+            let page = n1.get("/metrics").await.map(|response| response.body).unwrap_or_default();
+            let page = String::from_utf8_lossy(&page);
+            has_been_full |= page.contains("\nicefarm_disk_full 1\n");
+            if page.contains("\nicefarm_disk_full 0\n") {
+                if !has_been_full {
+                    began.set(Instant::now());
+                }
                 self.cause()?;
                 let claimed = claim_all(client, &mut land.take(BURST).into_iter().map(|field| (player, field))).await;
                 // The players' commands show whether the cluster answers.
