@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 pub const VOTERS: usize = 3;
+pub const SHARED_ZONE: &str = "two of its voters share a zone";
 
 /// The copies of every shard, by its number.
 pub type Shards = BTreeMap<u64, Copies>;
@@ -96,7 +97,7 @@ impl Copies {
             return Err(format!("it does not have {VOTERS} running voters"));
         }
         if count_zones(self.voters.iter().map(|node| site.place(*node))) < VOTERS {
-            return Err("two of its voters share a zone".to_owned());
+            return Err(SHARED_ZONE.to_owned());
         }
         if site.topology() == Topology::Regions && regions(site, self.members()).len() < 2 {
             return Err("all its copies are in one region".to_owned());

@@ -3,6 +3,7 @@
 use crate::arrangements::{Arrangements, LEADERS, REPLICAS};
 use crate::run::Drill;
 use crate::site::SHARDS;
+use crate::topology::Place;
 use cluster_tests::{LONG, must, until, until_contains};
 use paxos::NodeId;
 use std::fs;
@@ -11,7 +12,8 @@ impl Drill {
     /// Replaces all arrangements with new ones.
     pub fn rearrange(&mut self) {
         self.change_policy();
-        let node = *self.dice.pick(self.site.running());
+        let spare = self.site.running_at(|place| !self.is_needed_to_lead(place));
+        let node = self.dice.pick(spare);
         self.drain_leaders_instead(node);
 
         for shard in std::mem::take(&mut self.arrangements.pinned) {
@@ -48,13 +50,18 @@ impl Drill {
             return;
         }
         match self.dice.below(4) {
-            0 => self.drain_leaders_instead(node),
+            0 if !self.is_needed_to_lead(self.site.place(node)) => self.drain_leaders_instead(node),
             1 if self.is_dispensable(node) => {
                 self.run_after_join(&format!("admin drain {node}"));
                 self.arrangements.drains.insert(node, REPLICAS.to_owned());
             }
             _ => {}
         }
+    }
+
+    /// A shard that survives a region has a single voter in its home, which must lead. No policy of the drill has a home in TO.
+    fn is_needed_to_lead(&self, place: Place) -> bool {
+        self.has_regions() && place.region != "TO"
     }
 
     /// Only one node's leaders are drained at a time, so that others can lead during any procedure.
