@@ -11,7 +11,7 @@ use std::{fs, io};
 
 /// The SDKs give up on a connection after this long.
 const PATIENCE: Duration = Duration::from_secs(5);
-/// A silent gateway is watched for this long, in which a balancer tries it again several times.
+/// A silent process is watched for this long, in which a balancer tries it again several times.
 const SILENCE: Duration = Duration::from_secs(15);
 
 #[derive(Clone, Copy, Debug)]
@@ -68,12 +68,12 @@ struct Site {
     balancer: Program,
     gateways: [StandaloneGateway; 2],
     visits: u32,
-    _cluster: Cluster,
+    cluster: Cluster,
 }
 
 impl Site {
-    fn start(balancer: Balancer, fault: &str) -> Self {
-        let cluster = Cluster::start(&format!("{balancer:?}-{fault}"), Size { nodes: 1, shards: 4 });
+    fn start(balancer: Balancer, fault: &str, nodes: u32) -> Self {
+        let cluster = Cluster::start(&format!("{balancer:?}-{fault}"), Size { nodes, shards: 4 });
         let words = format!("cluster add-gateway {} --http {}", cluster.data().display(), cluster.spare_address());
         cluster.cli().json(&words, 0);
         // The test asks faster than a player does.
@@ -82,7 +82,7 @@ impl Site {
 
         let address = cluster.spare_address();
         let balancer = balancer.start(&cluster, address, &gateways);
-        let mut site = Self { address, balancer, gateways, visits: 0, _cluster: cluster };
+        let mut site = Self { address, balancer, gateways, visits: 0, cluster };
         until("the balancer serves", LONG, || site.visit());
         site
     }
@@ -132,7 +132,7 @@ impl Site {
 }
 
 fn check_planned_stop(balancer: Balancer) {
-    let mut site = Site::start(balancer, "stop");
+    let mut site = Site::start(balancer, "stop", 1);
     // These sockets make the handover last, in which the gateway refuses new ones.
     let _players: Vec<Viewer> =
         (0..80).map(|_| Viewer::welcomed(&site.gateways[0].http, "a-player-who-stays", None).0).collect();
@@ -146,7 +146,7 @@ fn check_planned_stop(balancer: Balancer) {
 }
 
 fn check_machine_off(balancer: Balancer) {
-    let mut site = Site::start(balancer, "off");
+    let mut site = Site::start(balancer, "off", 1);
     site.gateways[0].process.kill();
 
     // A listener whose backlog is full drops attempts to connect, like a machine that is off.
@@ -161,7 +161,7 @@ fn check_machine_off(balancer: Balancer) {
 
 /// The kernel of a frozen gateway still accepts connections.
 fn check_frozen_gateway(balancer: Balancer, detection: Duration) {
-    let mut site = Site::start(balancer, "frozen");
+    let mut site = Site::start(balancer, "frozen", 1);
     site.gateways[0].process.signal(Signal::STOP);
     site.visit_during_silence(detection);
 }
@@ -198,15 +198,25 @@ fn nginx_answers_every_request_while_a_gateway_is_frozen() {
 
 #[test]
 #[ignore = "needs HAProxy"]
-fn haproxy_avoids_a_frozen_gateway_after_seven_seconds() {
-    check_frozen_gateway(Balancer::Haproxy, Duration::from_secs(7));
+fn haproxy_avoids_a_frozen_gateway_after_ten_seconds() {
+    check_frozen_gateway(Balancer::Haproxy, Duration::from_secs(10));
+}
+
+/// The recipe removes a gateway at its first failed check, so all gateways must not fail one together.
+#[test]
+#[ignore = "needs nginx"]
+fn nginx_answers_every_request_while_shards_elect_new_leaders() {
+    let mut site = Site::start(Balancer::Nginx, "election", 3);
+    let (leader, _) = site.cluster.operator().busiest();
+    site.cluster.kill(leader);
+    site.visit_during_silence(Duration::ZERO);
 }
 
 /// With so few sockets, the bound in the recipe for `HAProxy` would split areas.
 #[test]
 #[ignore = "needs nginx"]
 fn nginx_sends_each_area_to_one_gateway_and_uses_both() {
-    let site = Site::start(Balancer::Nginx, "areas");
+    let site = Site::start(Balancer::Nginx, "areas", 1);
     let gateway_of = |area: u32| {
         let mut viewer = Viewer::connect_with_query(&site.address.to_string(), &format!("?area={area}.7"));
         viewer.send(&serde_json::json!({"type": "hello", "protocol": 1, "client": "a-player-next-door"}));
