@@ -98,7 +98,9 @@ async fn finish_removal(
 ) -> Result<(), Failure> {
     let cluster = process.cluster();
     if !cleanup.has_removed_logins {
-        identities::remove(cluster, player, removal).await?;
+        for identity in identities::remove(cluster, player, removal).await? {
+            Intent::forget(cluster, player, identity, removal.generation).await?;
+        }
         cleanup.has_removed_logins = true;
     }
 
@@ -195,7 +197,7 @@ async fn delete(cluster: &dyn Cluster, player: PlayerName, founding_shards: usiz
             cluster
                 .act(if keeps_ban { Action::Bind(link.id, binding) } else { Action::Unbind(link.id, binding) })
                 .await?;
-            Intent::forget(cluster, player, &link).await?;
+            Intent::forget(cluster, player, link.id, u64::MAX).await?;
             cluster.act(Action::Unlink(player, link.id)).await?;
         }
     }

@@ -29,6 +29,10 @@ pub async fn holder(gateway: &dyn Gateway, id: BindingId) -> Result<Option<Holde
         return Ok(None);
     };
 
+    // A first login may have made the binding after the deletion had passed that step.
+    if standing.status == AccountStatus::Deleting {
+        cluster.act(Action::Unbind(id, binding)).await?;
+    }
     standing::check(player, standing)?;
     Ok(Some((player, account, standing.generation)))
 }
@@ -46,15 +50,20 @@ pub async fn standing(gateway: &dyn Gateway, player: PlayerName) -> Result<Stand
     Ok(standing)
 }
 
-/// Carries out a removal of logins that the access list has decided. Every step is idempotent.
-pub async fn remove(cluster: &dyn Cluster, player: PlayerName, removal: LoginRemoval) -> Result<(), Failure> {
+/// Carries out a removal of logins that the access list has decided, and returns their identities. Every step is idempotent.
+pub async fn remove(
+    cluster: &dyn Cluster,
+    player: PlayerName,
+    removal: LoginRemoval,
+) -> Result<Vec<BindingId>, Failure> {
     let removed = cluster.act(Action::RemoveLogins(player, removal)).await?;
-    if let (ActionOutcome::Removed(identities), (Some(account), _)) = (removed, cluster.profile(player).await?) {
-        for id in identities {
-            unbind(cluster, id, Binding::to_account(player, account)).await?;
-        }
+    let (ActionOutcome::Removed(identities), (Some(account), _)) = (removed, cluster.profile(player).await?) else {
+        return Ok(Vec::new());
+    };
+    for id in &identities {
+        unbind(cluster, *id, Binding::to_account(player, account)).await?;
     }
-    Ok(())
+    Ok(identities)
 }
 
 pub fn is_listed(links: &[Link], id: BindingId) -> bool {

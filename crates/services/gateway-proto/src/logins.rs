@@ -10,7 +10,7 @@ use world::PlayerName;
 const MAX_INTENTS: usize = 8;
 
 /// What a login asks for in case its identity has no player.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum First<'a> {
     /// A new player with this name. With a region, the name gets a tag.
     Register(&'a str, Option<&'a str>),
@@ -45,14 +45,15 @@ pub async fn enter(gateway: &dyn Gateway, identity: &Link, first: Option<First<'
     let mut own = to_link.map(|(player, generation)| Intent::link(player, generation));
     let is_tagged = matches!(first, Some(First::Register(_, Some(_))));
     let mut is_charged = false;
-    let mut is_new = false;
+    // The identity may pass from the account that this login has created to another one, before the login ends.
+    let mut created = None;
     let mut is_first = false;
     for _ in 0..=MAX_INTENTS {
         match identities::holder(gateway, identity.id).await? {
             Some((player, ..)) if to_link.is_some_and(|(to_link, _)| to_link != player) => {
                 return Ok(Entered::LinkedElsewhere);
             }
-            Some(holder) => return Ok(Entered::Player { holder, is_new, is_first }),
+            Some(holder) => return Ok(Entered::Player { holder, is_new: created == Some(holder.0), is_first }),
             None => {}
         }
 
@@ -82,12 +83,13 @@ pub async fn enter(gateway: &dyn Gateway, identity: &Link, first: Option<First<'
         if !is_own && intent.drop_if_abandoned(gateway, identity).await? {
             continue;
         }
-        match intent.carry_out(gateway, identity).await? {
+        match intent.carry_out(gateway, identity, is_own).await? {
             // Another registration was first with this tag.
             Progress::Rejected(ActionRejection::NameTaken(_)) if is_own && is_tagged => own = None,
             Progress::Rejected(rejection) if is_own => return Ok(Entered::Rejected(rejection)),
-            Progress::Rejected(_) => {}
-            progress => (is_new, is_first) = (progress == Progress::Registered, is_own),
+            Progress::Rejected(_) | Progress::Void => {}
+            Progress::Registered(player) => (created, is_first) = (Some(player), is_own),
+            Progress::Done => is_first = is_own,
         }
     }
     Err(Error::Contended)

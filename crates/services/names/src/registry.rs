@@ -107,8 +107,11 @@ pub async fn reserve(cluster: &dyn Cluster, name: PlayerName) -> Result<bool, Fa
     for (nth, id) in ids.iter().enumerate() {
         match bind(cluster, *id, binding).await {
             Ok(first) if first == binding => {}
-            Ok(_) => {
-                try_join_all(ids[..nth].iter().map(|won| cluster.act(Action::Unbind(*won, binding)))).await?;
+            Ok(first) => {
+                // All registrations of this name share the ids that are won. They may go only if none of those can succeed any more.
+                if nth > 0 && cluster.profile(first.player).await?.0.is_some() {
+                    try_join_all(ids[..nth].iter().map(|won| cluster.act(Action::Unbind(*won, binding)))).await?;
+                }
                 return Ok(false);
             }
             Err(Failure::Invalid { .. }) => return register_placeholder(cluster, name).await,

@@ -157,9 +157,12 @@ impl ActivitiesMut<'_> {
     ) -> ActionOutcome {
         let generation = removal.generation;
         if self.view().accounts().removed_logins(&player).is_none_or(|removed| removed.generation < generation) {
+            // A removal of all logins may supersede one that was interrupted, and then has to remove that one's bindings too.
+            let inherits = removal.login.is_none() && self.env.level >= FeatureLevel::SEVENTH;
             self.accounts_mut().update_profile(player, |profile| {
+                let earlier = profile.removed.take().filter(|_| inherits).into_iter().flat_map(|it| it.identities);
                 let removed = profile.links.extract_if(.., |link| removal.covers(link.id.login()));
-                let identities = removed.map(|link| link.id).collect();
+                let identities = removed.map(|link| link.id).chain(earlier).take(MAX_LINKS).collect();
                 profile.removed = Some(Box::new(RemovedLogins { generation, identities }));
             });
             // A thief may have made the player's offers.
