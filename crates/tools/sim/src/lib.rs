@@ -16,6 +16,7 @@
 //! | [`machine`], [`disk`], [`network`], [`clock`] | a node's simulated environment |
 //! | [`tools`], [`object_store`] | the environment of backups and recoveries |
 //! | [`auditor`] | the environment of a node's consistency audit |
+//! | [`gateways`] | the gateway's protocols of several writes, with gateways that die at any step |
 //! | [`releases`] | releases of different feature levels side by side |
 //! | [`player`], [`test_world`] | a client with its workload, and the world it plays in |
 //! | [`oracle`] | checks the safety properties |
@@ -35,7 +36,7 @@ pub mod digest;
 pub mod disk;
 pub mod event_queue;
 pub mod fault;
-
+pub mod gateways;
 pub mod interceptor;
 pub mod machine;
 pub mod network;

@@ -1,6 +1,7 @@
 //! Runs one plan to its end and reports the result, turning panics into failures.
 
 use crate::cluster::Cluster;
+use crate::gateways;
 use crate::oracle::Violation;
 use crate::plan::Plan;
 use crate::stats::Stats;
@@ -29,13 +30,16 @@ thread_local! {
     static PANIC: RefCell<Option<String>> = const { RefCell::new(None) };
 }
 
-/// Runs `plan` to its end. A panic in the code under test is a failure like any other.
+/// Runs `plan` to its end, and then its seed's [`gateways`]. A panic in the code under test is a failure like any other.
 pub fn run(plan: Plan, traced: bool) -> Report {
     quiet_panics();
     let seed = plan.seed;
     let mut cluster = Cluster::new(plan, traced);
     RUNNING.set(true);
-    let result = panic::catch_unwind(AssertUnwindSafe(|| cluster.run_to_end()));
+    let result = panic::catch_unwind(AssertUnwindSafe(|| {
+        cluster.run_to_end();
+        gateways::run(seed)
+    }));
     RUNNING.set(false);
     let failure = if result.is_ok() {
         cluster.oracle().violation().map(Violation::to_string)
@@ -45,7 +49,12 @@ pub fn run(plan: Plan, traced: bool) -> Report {
     };
     let digest = cluster.digest();
     let (stats, lines) = cluster.into_results();
-    Report { seed, digest, stats, failure, lines }
+    let (more, broken) = result.unwrap_or_default();
+    let (failure, lines) = match (failure, broken) {
+        (None, Some((violation, trace))) => (Some(format!("gateways, {violation}")), trace),
+        (failure, _) => (failure, lines),
+    };
+    Report { seed, digest, stats: stats.plus(&more), failure, lines }
 }
 
 /// Captures a run's panic messages for its report, instead of printing them.

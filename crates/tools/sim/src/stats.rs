@@ -285,6 +285,11 @@ counters! {
     audited_writes = "audit: converged",
     /// Audited reads without an answer, and replicas that did not converge in time.
     audit_timeouts = "audit: timed out",
+    /// Requests in the episodes of [`gateways`](crate::gateways).
+    gateway_requests = "gateway requests",
+    killed_gateways = "gateways killed",
+    /// Writes that took effect although their gateway had died, or had got no answer.
+    late_writes = "unanswered writes",
     /// Complete restore points that were restored and checked.
     restore_points = "restore points",
     /// Rounds in which some shard did not answer.

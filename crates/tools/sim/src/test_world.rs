@@ -32,6 +32,11 @@ pub fn bucket_of(field: FieldId) -> Bucket {
     Bucket::of_chunk(SEED, field.chunk())
 }
 
+/// A claimable field in the `nth` of many chunks.
+pub fn any_field(nth: usize) -> FieldId {
+    all()[nth % all().len()].1[0]
+}
+
 /// The claimable fields of one shard, chunk by chunk.
 #[derive(Clone, Debug, Default)]
 pub struct FieldPool {

@@ -26,6 +26,7 @@ mod economy;
 mod far_peers;
 mod feed;
 mod festival;
+mod gateways;
 mod grey_failures;
 mod harness;
 mod health;

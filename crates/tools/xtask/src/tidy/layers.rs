@@ -91,7 +91,7 @@ pub const LAYERS: &[Layer] = &[
     layer(
         "sim",
         Deterministic,
-        "primitives world actions intershard land paxos placement wire shard host client-proto consistency-audit checker storage pool archive history",
+        "primitives world actions intershard land paxos placement wire shard host client-proto consistency-audit checker storage pool archive history names gateway-proto",
     ),
     layer("formats", Deterministic, "primitives world actions intershard land paxos placement wire shard"),
     layer(
