@@ -80,7 +80,9 @@ impl Cluster {
             return false;
         }
 
-        nodes.into_iter().for_each(|node| self.inject(&Fault::Crash(node)));
+        for node in nodes {
+            self.inject(&Fault::Crash(node));
+        }
         self.advice_check.running = self.awake_machines().count();
         self.advice_check.unserved = spared;
         true
