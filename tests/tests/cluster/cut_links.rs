@@ -41,6 +41,10 @@ fn node_that_cannot_reach_the_leader_serves_its_players_and_enforces_a_revocatio
     claim_and_read(&sid, 1);
     cluster.wait_metric(N1, FORWARDED, |requests| requests >= 2);
 
+    for nth in 0..4 {
+        Api::enter(&cluster, N2, &format!("newcomer{nth}"));
+    }
+
     // Only n1 reaches both others.
     let _ = cli.words("admin ok-to-stop n1").expect(3).mentions(&["n2 does not"]);
     cli.retry("admin ok-to-stop n2");

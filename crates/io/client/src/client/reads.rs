@@ -262,6 +262,22 @@ impl Client {
     /// The account of `player`, by a strong read.
     #[doc(hidden)]
     pub async fn account(&self, player: PlayerName) -> Result<Option<Account>, Error> {
+        match self.read(Read::Record(RecordQuery::Profile(player)), ReadOptions::strong()).await {
+            Ok(Success::Record(record, _)) => {
+                if let RecordReply::Profile(account, _) = *record {
+                    Ok(account)
+                } else {
+                    Err(mismatched_answer())
+                }
+            }
+            Ok(_) => Err(mismatched_answer()),
+            Err(error @ Error::Unavailable { .. }) => Err(error),
+            Err(_) => self.account_at_leader(player).await,
+        }
+    }
+
+    /// For a token that may not read profiles, or a node that has none. No other node forwards this read.
+    async fn account_at_leader(&self, player: PlayerName) -> Result<Option<Account>, Error> {
         // The wallet is read with the usual routing and retries. The node that has answered knows the account too.
         for _ in 0..ACCOUNT_ATTEMPTS {
             let Success::Wallet { player: wallet, receipt } =
