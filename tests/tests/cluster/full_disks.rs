@@ -44,6 +44,27 @@ fn wait_full(cluster: &Cluster, node: NodeId) {
     until_contains("the disk is full", || cluster.log(node));
 }
 
+#[test]
+#[ignore = "needs root"]
+fn a_node_starts_without_space_for_its_pid_file() {
+    let mut cluster = Cluster::prepare("full-home", Size { nodes: 1, shards: 1 });
+    cluster.found();
+    let (home, aside) = (cluster.home(N1), cluster.folder().join("aside"));
+    must(std::fs::rename(&home, &aside));
+    let disk = must(SmallDisk::mount(&home, 256 << 20));
+    for entry in must(std::fs::read_dir(&aside)).flatten() {
+        cluster_tests::copy(&entry.path(), &home.join(entry.file_name()));
+    }
+    cluster.run_nodes(&[N1]);
+    cluster.stop(N1);
+
+    must(disk.fill_but(0));
+    let _node = cluster.cli().spawn(&format!("node --config {}/node.toml", home.display()));
+    until("the node answers", LONG, || http::get(&cluster.http(N1), "/readyz"));
+    must(disk.clear());
+    cluster.cli().retry("claim 30980,8190 --as scrat");
+}
+
 /// n2 leads a third of the shards when its disk fills up. It stops leading, the others serve its shards, and with space
 /// it catches up.
 #[test]

@@ -8,7 +8,8 @@ use crate::runtime;
 use node::{Node, NodeError};
 use settings::NodeConfig;
 use std::fs::{self, File};
-use std::io::{ErrorKind, Write};
+use std::io::ErrorKind::{PermissionDenied, QuotaExceeded, ReadOnlyFilesystem, StorageFull};
+use std::io::Write;
 use std::net::{SocketAddr, UdpSocket};
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
@@ -146,7 +147,7 @@ async fn await_release(listen: SocketAddr) {
     }
 }
 
-/// `pid` beside the configuration, as long as the node runs. A read-only configuration gets none.
+/// `pid` beside the configuration, as long as the node runs. A read-only configuration gets none, nor does one on a full disk.
 struct PidFile {
     path: PathBuf,
 }
@@ -163,7 +164,9 @@ impl PidFile {
 
         match written {
             Ok(()) => Ok(Some(Self { path })),
-            Err(error) if matches!(error.kind(), ErrorKind::ReadOnlyFilesystem | ErrorKind::PermissionDenied) => {
+            Err(error)
+                if matches!(error.kind(), ReadOnlyFilesystem | PermissionDenied | StorageFull | QuotaExceeded) =>
+            {
                 tracing::info!("{} is not written: {error}", path.display());
                 Ok(None)
             }
