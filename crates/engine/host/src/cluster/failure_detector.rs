@@ -25,7 +25,7 @@ use wire::peer::HeartbeatHeader;
 const MIN_PROBE_GAP: Micros = Micros::from_ms(5);
 /// For how many rounds an unreachable far peer is probed after a sign of life.
 const RECOVERY_ROUNDS: u64 = 4;
-/// A link that fails twice within this time flaps, until it has not failed for as long.
+/// A link that fails again within this time of its return flaps, until it has held for as long.
 const FLAP_WINDOW: Micros = Micros::from_secs(10);
 
 #[derive(Debug, Default)]
@@ -42,9 +42,37 @@ struct Peer {
     round_trip: Option<Micros>,
     probed: Option<Mono>,
     incarnation: Option<Incarnation>,
-    /// When it last became unreachable in its current boot.
-    lost: Option<Mono>,
+    link: LinkHistory,
+}
+
+/// The outages of the link to a peer in its current boot.
+#[derive(Debug, Default)]
+struct LinkHistory {
+    has_failed: bool,
+    /// When the last outage ended.
+    restored: Option<Mono>,
+    /// Whether that outage, or the current one, began soon after the one before.
+    has_relapsed: bool,
     flaps_until: Mono,
+}
+
+impl LinkHistory {
+    fn note_failure(&mut self, now: Mono) {
+        self.has_failed = true;
+        self.has_relapsed = self.restored.is_some_and(|at| now.since(at) < FLAP_WINDOW);
+        self.extend_flapping(now);
+    }
+
+    fn note_recovery(&mut self, now: Mono) {
+        self.restored = self.has_failed.then_some(now);
+        self.extend_flapping(now);
+    }
+
+    fn extend_flapping(&mut self, now: Mono) {
+        if self.has_relapsed {
+            self.flaps_until = now.plus(FLAP_WINDOW);
+        }
+    }
 }
 
 #[derive(Debug)]
@@ -225,6 +253,9 @@ impl FailureDetector {
             let is_close = self.schedule.is_close(from);
             let contact = Contact { silent_since: is_close.then_some(answered), offset: peer.offset };
             let is_new = now.since(answered) <= self.timeout.current() && self.reachable.insert(from, contact);
+            if is_new {
+                peer.link.note_recovery(now);
+            }
             if is_new && is_close {
                 // A partition may have healed.
                 self.expedite_all();
@@ -252,10 +283,8 @@ impl FailureDetector {
         let mut changes = Changes::default();
         while let Some((_, node)) = self.reachable.stalest().filter(|(at, _)| now.since(*at) > self.timeout()) {
             self.reachable.remove(node);
-            if let Some(peer) = self.peers.get_mut(&node)
-                && peer.lost.replace(now).is_some_and(|before| now.since(before) < FLAP_WINDOW)
-            {
-                peer.flaps_until = now.plus(FLAP_WINDOW);
+            if let Some(peer) = self.peers.get_mut(&node) {
+                peer.link.note_failure(now);
             }
             if self.is_close(node) {
                 // This node may be the one that is cut off.
@@ -279,7 +308,7 @@ impl FailureDetector {
 
     /// Whether the link to `node` has lately failed twice.
     pub fn flaps(&self, now: Mono, node: NodeId) -> bool {
-        self.peers.get(&node).is_some_and(|peer| now < peer.flaps_until)
+        self.peers.get(&node).is_some_and(|peer| now < peer.link.flaps_until)
     }
 
     /// Whether `peer` has last reported that it reaches `node`.
@@ -398,7 +427,7 @@ impl FailureDetector {
         }
         (peer.boot, peer.header_number, peer.is_reconnected) = (Some(header.boot), header.number, false);
         if restarted {
-            (peer.lost, peer.flaps_until) = (None, Mono(0));
+            peer.link = LinkHistory::default();
         }
         peer.offset = ClockOffset::new(header.wall, now);
         self.reachable.set_offset(from, peer.offset);

@@ -173,6 +173,23 @@ fn replica_behind_a_link_that_flaps_does_not_wait_to_notice_the_next_outage() {
     recover_and_check(&mut cluster);
 }
 
+#[test]
+fn link_that_flaps_is_not_trusted_when_it_returns_from_a_long_outage() {
+    let mut cluster = led_by_n3();
+    for outage in [2, 15] {
+        cluster.partition(&CUT);
+        cluster.run_for(outage * SECOND);
+        cluster.heal();
+        cluster.run_for(2 * SECOND);
+    }
+    let is_steady = |cluster: &Cluster| {
+        let machine = cluster.machine(N2);
+        machine.host().expect("it runs").hears_steadily(machine.now(cluster.now()).mono, N3)
+    };
+    assert!(!cluster.run_until(5 * SECOND, is_steady));
+    assert!(cluster.run_until(5 * SECOND, is_steady));
+}
+
 /// After hashicorp/raft#503 and #612.
 #[test]
 fn node_whose_disk_hangs_under_load_sends_its_readers_elsewhere_and_catches_up_afterwards() {
