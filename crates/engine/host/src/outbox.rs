@@ -178,6 +178,8 @@ impl Class {
             | PeerMessage::Services(_)
             | PeerMessage::Expectations(_)
             | PeerMessage::Profile(_)
+            | PeerMessage::StatusPoll
+            | PeerMessage::Roster(_)
             | PeerMessage::Access(_) => Self::ReadOnly,
             PeerMessage::Paxos { .. }
             | PeerMessage::Members { .. }
@@ -194,9 +196,7 @@ impl Class {
             | PeerMessage::EstateAcks { .. }
             | PeerMessage::Errand { .. }
             | PeerMessage::Report { .. }
-            | PeerMessage::StatusPoll
             | PeerMessage::StatusReport(_)
-            | PeerMessage::Roster(_)
             | PeerMessage::RosterCheck(_)
             | PeerMessage::Change { .. } => Self::Writing,
         }

@@ -96,8 +96,8 @@ fn plan(cluster: &ClusterSnapshot, names: &[String]) -> Result<Vec<BTreeSet<Node
     let nodes: BTreeMap<NodeId, &Location> = listed.map(|(node, listed)| (*node, &listed.location)).collect();
 
     if let Some(node) = nodes.keys().find(|node| !cluster.up.contains(node)) {
-        return Err(Failure::new(Exit::Rejected, format!("{ACTION}: {node} is down"))
-            .hint("start it or remove it first, or name the nodes to restart"));
+        return Err(Failure::new(Exit::Rejected, format!("{ACTION}: {node} is down, cut off, or has a faulty disk"))
+            .hint("`icefarm admin status` says which; repair that first, or name only other nodes"));
     }
     let turns = domains::turns(&nodes, &cluster.shards);
     for turn in &turns {

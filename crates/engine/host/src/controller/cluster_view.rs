@@ -35,6 +35,8 @@ pub(super) struct ClusterView<'a> {
     pub(super) journals: &'a BTreeMap<ShardId, u64>,
     /// The nodes that have been silent for so long that their remote copies get successors.
     pub(super) absent: BTreeSet<NodeId>,
+    /// The directory's shard, while a cut link keeps balancing from moving it.
+    pub(super) held: Option<ShardId>,
     /// Whether the policy lets the replicas of silent nodes be replaced at all.
     pub(super) replaces_silent: bool,
     /// Whether every shard's leader has reported.
@@ -74,7 +76,8 @@ impl ClusterView<'_> {
 
     pub(super) fn plan(&self, limits: Limits) -> Plan {
         let shards: Vec<ShardView> = self.shards.values().map(|view| (*view).clone()).collect();
-        plan(&self.nodes, &shards, &self.moves, &self.homes, limits)
+        let with_pin = |held| Homes { pinned: &self.homes.pinned | &[held].into(), ..self.homes.clone() };
+        plan(&self.nodes, &shards, &self.moves, self.held.map(with_pin).as_ref().unwrap_or(&self.homes), limits)
     }
 
     /// Whether an operator has paused the job that this move belongs to.
@@ -368,7 +371,10 @@ impl ClusterView<'_> {
     /// How many shards a new job has to process, or why it is impossible.
     pub(super) fn size(&self, task: Task) -> Result<u32, String> {
         if !self.is_complete {
-            return Err("some shards have no leader just now: see `icefarm admin status`".to_owned());
+            return Err(
+                "some shards have no leader just now, or none that the controller hears: see `icefarm admin status`"
+                    .to_owned(),
+            );
         }
         if let Some(node) = task.node().filter(|node| !self.directory.nodes().contains_key(node)) {
             return Err(format!("the cluster has no node {node}: see `icefarm admin nodes`"));

@@ -27,6 +27,7 @@
 //! | `lasting_homes` | the homes that the policy assigns |
 //! | `remote_copies`, `standbys` | a shard's copy outside its home region; adding and removing those, and standbys for readers |
 //! | `auto_split`, `auto_merge`, `split_merge` | which shards to split, and which to merge; the steps of both |
+//! | `relocation` | the controller's own move away from a cut link |
 //! | `controls` | pins, stored settings and rolling restarts |
 //! | `compliance`, `risks` | which shards meet the policy; which of them a single loss would stop |
 //! | `record` | the world's id, the nodes' keys and the policy in the directory |
@@ -43,6 +44,7 @@ mod locality;
 mod move_budget;
 mod record;
 pub mod rehearsal;
+mod relocation;
 mod remote_copies;
 mod reports;
 mod requests;
@@ -64,11 +66,12 @@ use auto_split::Profiles;
 use cluster_view::{ClusterView, change};
 use locality::Locality;
 use paxos::NodeId;
-use placement::directory::{Control, Duty, Restart};
+use placement::directory::{Control, Duty, HOME, Restart};
 use placement::planner::{NodeView, ShardView};
 use placement::splits::{Load, LoadProfile};
 use placement::{ClusterPolicy, Homes, PolicyBook, ShardId};
 use primitives::{FeatureLevel, Millis};
+use relocation::Relocation;
 use shard::state::State;
 use standbys::Needless;
 use std::cell::OnceCell;
@@ -158,6 +161,7 @@ pub(crate) struct Controller {
     /// The entries of the large journals in those reports.
     journals: BTreeMap<ShardId, u64>,
     locality: Locality,
+    relocation: Relocation,
     needless: Needless,
     profiles: Profiles,
     quiet_children: QuietChildren,
@@ -202,6 +206,7 @@ impl Controller {
             unmet: (Mono(0), Unmet::default()),
             level: FeatureLevel::NEWEST,
             locality: Locality::new(PolicyBook::default().policies(founded.0)),
+            relocation: Relocation::default(),
             needless: Needless::default(),
             profiles: Profiles::default(),
             quiet_children: QuietChildren::new(),
@@ -338,9 +343,17 @@ impl Controller {
     pub fn reconcile(&mut self, now: Mono, cluster: &Cluster, state: &State) -> Vec<Action> {
         self.set_policy(record::policy_in_force(now, cluster, state));
         self.level = state.level();
+        let own = Self::directory_view(&self.shards);
+        let handover = own.and_then(|own| self.relocation.plan(now, cluster, state.directory(), own));
+
         let mut actions = self.step(now, state.directory());
+        actions.extend(handover);
         actions.extend(record::missing_orders(now, cluster, state).into_iter().map(Action::Order));
         actions
+    }
+
+    fn directory_view(shards: &BTreeMap<ShardId, (Mono, ShardView)>) -> Option<&ShardView> {
+        shards.values().map(|(_, view)| view).find(|view| view.buckets.0 == HOME)
     }
 
     fn step(&mut self, now: Mono, directory: &Directory) -> Vec<Action> {
@@ -532,6 +545,7 @@ impl Controller {
             level: self.level,
             lagging: &self.lagging,
             journals: &self.journals,
+            held: Self::directory_view(&self.shards).filter(|_| self.relocation.holds_shard(now)).map(|own| own.shard),
             replaces_silent: self.replace_after() < Micros::MAX,
             absent: self.silent_since.iter().filter(|(_, since)| is_absent(since)).map(|(node, _)| *node).collect(),
             directory,

@@ -28,13 +28,14 @@ impl Host {
         self.handle_status_report(now, self.cluster.me(), own);
     }
 
-    /// A node that cannot vote for lack of a sound disk stays silent. So it counts as down, and is replaced if that lasts.
+    /// A node that cannot vote only asks for the roster, which has the settings. So it counts as down, and is replaced if that lasts.
     pub(super) fn answer_status_poll(&mut self, now: Mono, from: NodeId) {
         self.cluster.note_polled(now, from);
-        if self.disk_state(now) != DiskState::Sound {
+        let is_sound = self.disk_state(now) == DiskState::Sound;
+        if !is_sound && self.cluster_level() < FeatureLevel::SEVENTH {
             return;
         }
-        let report = if self.cluster.rollback().may_vote() {
+        let report = if is_sound && self.cluster.rollback().may_vote() {
             self.status_report(now, self.cluster.upgrade().reads(from))
         } else {
             StatusReport { roster: self.cluster.roster().version, in_doubt: true, ..StatusReport::default() }

@@ -40,6 +40,32 @@ fn a_node_that_was_down_admits_nobody_before_it_has_the_new_settings() {
 }
 
 #[test]
+fn controller_leaves_a_cut_link_and_its_settings_reach_both_ends() {
+    let mut cluster = managed_cluster(1, 3, 8);
+    let first = cluster.leader(SHARD).expect("it is led");
+    let hub = if first == N1 { N2 } else { N1 };
+    cluster.partition(&Partition::Star(hub));
+    assert!(cluster.run_until(8 * SECOND, |cluster| cluster.leader(SHARD) == Some(hub)));
+    assert!(!cluster.run_until(60 * SECOND, |cluster| cluster.leader(SHARD) != Some(hub)), "balancing has moved it");
+
+    close(&mut cluster);
+    assert_eq!([N1, N2, N3].map(|node| settings(&cluster, node)), [Some(&closed()); 3]);
+    recover_and_check(&mut cluster);
+}
+
+#[test]
+fn settings_reach_a_node_whose_disk_hangs() {
+    let mut cluster = managed_cluster(1, 3, 4);
+    cluster.stall(N3, 30 * SECOND);
+    claim_many(&mut cluster, 40);
+    cluster.run_for(10 * SECOND);
+
+    close(&mut cluster);
+    assert_eq!(settings(&cluster, N3), Some(&closed()));
+    recover_and_check(&mut cluster);
+}
+
+#[test]
 fn without_the_directory_a_stale_node_gets_the_settings_from_a_peer() {
     let mut cluster = managed_cluster(2, 5, 4);
     let directory = voters(&cluster, SHARD);
