@@ -12,7 +12,7 @@ use shard::state::State;
 use std::collections::BTreeMap;
 use wire::peer::{PeerMessage, RosterCheck};
 
-/// After this long, the node does without the controller.
+/// This long after it has first reached a peer, or after its start if it reaches none, the node does without the controller.
 const CONTROLLER_WAIT: Micros = Micros::from_secs(5);
 /// The peers are asked from this time on. Usually the controller has answered by then.
 const PEERS_AFTER: Micros = Micros::from_secs(2);
@@ -23,6 +23,7 @@ pub(super) struct RosterState {
     /// Whether the roster has been current at some time since the start. The controller keeps it so.
     is_confirmed: bool,
     is_overdue: bool,
+    first_contact: Option<Mono>,
     /// When each peer was last asked.
     asked: BTreeMap<NodeId, Mono>,
     /// The version and the settings of the newest roster among the peers.
@@ -48,7 +49,11 @@ impl Host {
             return;
         }
         let uptime = now.since(self.cluster.detector().started());
-        self.roster_state.is_overdue = uptime >= CONTROLLER_WAIT;
+        if !self.cluster.detector().reachable().is_empty() {
+            self.roster_state.first_contact.get_or_insert(now);
+        }
+        let waited = self.roster_state.first_contact.map_or(uptime, |at| now.since(at));
+        self.roster_state.is_overdue |= waited >= CONTROLLER_WAIT;
         self.roster_state.is_confirmed = self.precedes_settings(now) || self.has_directory_settings();
         if self.roster_state.is_confirmed {
             return;

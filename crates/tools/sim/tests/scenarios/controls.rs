@@ -4,6 +4,7 @@ use crate::harness::*;
 use paxos::NodeId;
 use placement::{ShardId, StoredSettings};
 use wire::controls::ControlAsk;
+use wire::peer::PeerMessage;
 use wire::{Change, DirectoryAsk};
 
 fn closed() -> StoredSettings {
@@ -35,6 +36,24 @@ fn a_node_that_was_down_admits_nobody_before_it_has_the_new_settings() {
     assert_eq!(settings(&cluster, N2), Some(&closed()));
 
     cluster.start(N3);
+    assert_eq!(first_settings(&mut cluster, N3), closed());
+    recover_and_check(&mut cluster);
+}
+
+#[test]
+fn node_that_connects_late_still_waits_for_the_new_settings() {
+    let mut cluster = managed_cluster(1, 3, 4);
+    cluster.crash(N3);
+    close(&mut cluster);
+
+    cluster.interceptor().frames(|_, to, _| drop_if(to == N3));
+    cluster.start(N3);
+    cluster.run_for(4 * SECOND);
+    let has_settings = |message: &PeerMessage| matches!(message, PeerMessage::Roster(_) | PeerMessage::RosterCheck(_));
+    cluster.interceptor().frames(move |_, to, frame| drop_if(to == N3 && frame.messages.iter().any(has_settings)));
+    assert!(!cluster.run_until(3 * SECOND, |cluster| settings(cluster, N3).is_some()));
+
+    cluster.interceptor().clear();
     assert_eq!(first_settings(&mut cluster, N3), closed());
     recover_and_check(&mut cluster);
 }
