@@ -158,7 +158,7 @@ impl Cluster {
             configuration.quorum.accept_quorum_where(|voter| {
                 let machine = self.machine(voter);
                 machine.is_awake()
-                    && machine.is_intact_member(configuration)
+                    && machine.votes_in(configuration)
                     && machine.disk().takes_writes(self.now)
                     && self.network.is_open_both_ways(leader.id(), voter)
             })

@@ -111,7 +111,8 @@ impl Cluster {
         }
     }
 
-    /// Whether `node` hears of every peer through which its clients may be served. Far peers and earlier releases do not tell.
+    /// Whether `node` hears of every peer through which its clients may be served. Far peers and earlier releases do not tell, and
+    /// no peer tells a node whose full disk keeps it from answering after a start.
     fn knows_every_relay(&self, node: NodeId) -> bool {
         let reaches_all = self.plan.node_ids().all(|peer| self.network.is_open_both_ways(node, peer));
         let tells = |machine: &Machine| {
@@ -119,7 +120,7 @@ impl Cluster {
                 machine.id() == node || machine.host().is_none_or(|host| host.close_peers().any(|peer| peer == node));
             is_close && machine.levels().reads() >= FeatureLevel::SEVENTH
         };
-        reaches_all || self.member_machines().all(tells)
+        reaches_all || !self.machine(node).disk().is_full() && self.member_machines().all(tells)
     }
 
     /// Whether the client's home node reports the shard as served. `None` if the node is down or has not learned of a split, or if some

@@ -56,7 +56,7 @@ impl Cluster {
     pub(super) fn defer(&mut self, fault: &Fault) -> bool {
         match (&mut self.unmounted, fault) {
             (None, _) | (_, Fault::Mount | Fault::Unmount) => return false,
-            (Some(_), Fault::RepairAll | Fault::Freeze) => self.mount(),
+            (Some(_), Fault::RepairAll | Fault::Freeze | Fault::AskToStop(_)) => self.mount(),
             (Some(unmounted), _) => unmounted.deferred.push(fault.clone()),
         }
         self.unmounted.is_some()

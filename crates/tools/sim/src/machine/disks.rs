@@ -121,7 +121,12 @@ impl Machine {
 
     /// Whether the machine has the disk incarnation that `configuration` names, and the disk is intact.
     pub fn is_intact_member(&self, configuration: &Configuration) -> bool {
-        self.is_intact() && incarnation_in(configuration, self.id) == self.incarnation
+        !self.damaged && self.votes_in(configuration)
+    }
+
+    /// Whether the node's votes count in `configuration`. Damage to its disk does not matter before the node finds it.
+    pub fn votes_in(&self, configuration: &Configuration) -> bool {
+        self.before_rollback.is_none() && incarnation_in(configuration, self.id) == self.incarnation
     }
 
     /// Whether the disk is neither corrupt nor rolled back.

@@ -64,3 +64,11 @@ fn disk_that_hangs_in_an_idle_cluster_forbids_other_stops_until_it_returns() {
     assert_eq!(may_stop(&mut cluster), [N1, N2, N3]);
     recover_and_check(&mut cluster);
 }
+
+/// A cut beside a full disk; a voter with damage that it has not found; advice that is asked for while the disks are unmounted.
+#[test]
+fn checks_of_health_and_advice_allow_for_faults_of_disks() {
+    for seed in [7_400_304, 7_400_311, 7_400_407] {
+        assert_eq!(sim::run::run(Plan::of_seed(seed), false).failure, None, "seed {seed}");
+    }
+}
