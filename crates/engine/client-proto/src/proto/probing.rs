@@ -42,7 +42,13 @@ impl ClientProto {
     /// Notes that `node` has let an attempt from the time `sent` time out. Answers to earlier attempts may have arrived before its link
     /// failed, so it is silent if it has said nothing in the second half of the wait.
     pub(super) fn suspect(&mut self, node: NodeId, sent: Now) {
+        let was_responsive = self.nodes.is_responsive(node);
         self.nodes.timed_out(node, sent.plus(self.now.since(sent) / 2));
+        // Heartbeats alone take up to three rounds to notice an outage, and so miss a link that flaps.
+        if was_responsive && !self.nodes.is_responsive(node) {
+            self.subscriptions.avoid(self.now, node);
+        }
+
         if self.probes.due.is_none() && self.nodes.is_any_silent() {
             self.probes.due = Some(self.within(PROBE_INTERVAL));
         }

@@ -168,8 +168,7 @@ impl Subscriptions {
         let silent =
             self.streams.iter_mut().filter_map(|(node, it)| (it.begin_round() > PATIENCE_ROUNDS).then_some(*node));
         for node in silent.collect::<Vec<_>>() {
-            self.selector.note_failure(now, node, None);
-            self.end_stream(now, node);
+            self.avoid(now, node);
         }
 
         if !self.streams.values().any(Stream::is_blocked) {

@@ -30,6 +30,15 @@ impl Subscriptions {
         self.retry_soon(now);
     }
 
+    /// Moves the subscriptions away from a silent node, and keeps them away for a while.
+    pub fn avoid(&mut self, now: Now, node: NodeId) {
+        // Only a round lets the failure expire.
+        if self.next_round.is_some() {
+            self.selector.note_failure(now, node, None);
+            self.end_stream(now, node);
+        }
+    }
+
     /// Schedules an attempt to place what has no replica.
     pub fn retry_soon(&mut self, now: Now) {
         if !self.by_topic.is_empty() {

@@ -63,3 +63,22 @@ fn a_former_leader_that_has_lost_its_replica_gets_no_subscription() {
     let asks = play.sent_with_probes().into_iter().filter(|(_, it)| matches!(it.body, RequestBody::Stream(_)));
     assert_eq!(asks.map(|(node, _)| node).collect::<Vec<_>>(), [N2]);
 }
+
+#[test]
+fn subscriptions_leave_a_node_as_soon_as_a_request_finds_it_silent() {
+    let mut play = Play::with_claim();
+    let topic = Topic::Chunk(play.field_in(0).chunk());
+    let subscribed_at = |play: &mut Play| {
+        let subscribes = |body: &RequestBody| matches!(body, RequestBody::Stream(ask) if !ask.topics.is_empty());
+        play.sent_with_probes().into_iter().find_map(|(node, request)| subscribes(&request.body).then_some(node))
+    };
+    play.subscribe(topic);
+    assert_eq!(subscribed_at(&mut play), Some(N1));
+
+    play.pass(1_200);
+    assert_eq!(subscribed_at(&mut play), Some(N2));
+
+    play.welcome(N1);
+    play.subscribe(topic);
+    assert_eq!(subscribed_at(&mut play), Some(N2), "the link may flap");
+}
