@@ -15,10 +15,10 @@ use placement::ShardId;
 use primitives::{FeatureLevel, Millis};
 use shard::game::Outcome;
 use shard::{EstateRounds, Origin, Replica, StepContext};
-use wire::AnswerBody;
 use wire::audit::Sampled;
 use wire::cheers::CheerMessage;
 use wire::peer::{Frame, PeerMessage};
+use wire::{AnswerBody, Receipt};
 
 /// What a stepped replica has asked for that must wait until the other parts have seen the step.
 #[derive(Debug, Default)]
@@ -204,17 +204,22 @@ impl Host {
     }
 
     fn push_updates(&mut self, clocks @ Now { mono: now, .. }: Now) {
-        let Self { clients, cluster, leadership, replicas, schedule, cheers, .. } = self;
-        if clients.streams().is_idle() {
+        if self.clients.streams().is_idle() {
             return;
         }
 
+        let is_following = !self.drops_writes(now);
+        let Self { clients, cluster, leadership, replicas, schedule, cheers, .. } = self;
         let context = StepContext {
             cheers: if cheers.is_empty() { None } else { Some(&|rect| cheers.within(rect)) },
             access: Some(self.access.list()),
             ..StepContext::at(now)
         };
-        let freshness = |shard, replica: &Replica| leadership.pushed_receipt(now, shard, replica);
+        // Without a bound, subscribers move at their next heartbeat, and do not wait until the replica lags by seconds.
+        let freshness = |shard, replica: &Replica| {
+            let receipt = leadership.pushed_receipt(now, shard, replica);
+            Receipt { bound_ms: receipt.bound_ms.filter(|_| is_following), ..receipt }
+        };
         let mut sources = Sources::new(cluster.founding().seed, replicas, &context, &freshness);
         clients.push_with_answers(now);
         for (conn, push) in clients.streams_mut().take_pushes(clocks, &mut sources, schedule.read_budget()) {

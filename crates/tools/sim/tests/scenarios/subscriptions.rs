@@ -106,6 +106,32 @@ fn a_subscription_leaves_a_replica_that_has_lost_its_leader_while_the_stream_sta
 }
 
 #[test]
+fn a_subscription_leaves_a_replica_whose_disk_hangs_within_a_heartbeat() {
+    let mut cluster = managed_cluster_of(plan(5, 3, 1));
+    let field = field(&cluster, 0);
+    let topic = Topic::Chunk(field.chunk());
+    subscribe(&mut cluster, &[field]);
+    assert_current(&mut cluster, 0);
+
+    let source = cluster.mirror(1, topic).receipt.unwrap().node;
+    cluster.stall(source, 60 * SECOND);
+    cluster.run_for(5 * SECOND);
+    // The replica follows its shard in memory until its backlog of writes is full.
+    for nth in 0..100 {
+        let before = cluster.mirror(1, topic).receipt.unwrap().slot;
+        if nth % 2 == 0 {
+            must_claim(&mut cluster, 0, field);
+        } else {
+            abandon(&mut cluster, field);
+        }
+        let has_arrived = |cluster: &Cluster| cluster.mirror(1, topic).receipt.unwrap().slot > before;
+        assert!(cluster.run_until(1_500 * MS, has_arrived), "change {nth}");
+    }
+    assert_ne!(cluster.mirror(1, topic).receipt.unwrap().node, source);
+    recover_and_check(&mut cluster);
+}
+
+#[test]
 fn a_player_leaves_a_chunk_and_returns_while_its_shard_splits_and_the_index_is_rebuilt() {
     let clusters = (0..50).map(|seed| cluster_of(Plan { releases: Releases::Mixed(SECOND), ..plan(seed, 3, 4) }));
     let is_old = |cluster: &Cluster| cluster.machine(N1).levels().reads() == FeatureLevel::THIRD;
