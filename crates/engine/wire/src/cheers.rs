@@ -64,7 +64,7 @@ impl Cheered {
 }
 
 /// The number of cheers of each field that an answer covers. Most answers have none, and then cost one word.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 #[expect(clippy::box_collection, reason = "keeps every answer small")]
 pub struct CheerCounts(Option<Box<BTreeMap<FieldId, u32>>>);
@@ -91,6 +91,13 @@ impl CheerCounts {
     /// Whether no field has a cheer.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
+    }
+}
+
+/// An empty map equals no map: the encoding of an answer omits both.
+impl PartialEq for CheerCounts {
+    fn eq(&self, other: &Self) -> bool {
+        self.iter().eq(other.iter())
     }
 }
 

@@ -13,7 +13,7 @@ use bytes::Bytes;
 use serde::de::DeserializeOwned;
 use wire::codec::{self, CodecError};
 use wire::peer::Frame;
-use wire::{Answer, CheerCounts, Greeting, Hello, Query, Request, Rows, Session};
+use wire::{Answer, Greeting, Hello, Query, Request, Rows, Session};
 use world::FieldView;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -108,15 +108,7 @@ pub fn answers(random: &mut Random) -> Vec<u8> {
 }
 
 pub fn check_answers(input: &[u8]) -> bool {
-    // An empty map of cheers is omitted, and so comes back as no map.
-    let decode = |bytes: &[u8]| {
-        let mut answers = Answer::decode_list(bytes)?;
-        for answer in answers.iter_mut().filter(|answer| answer.cheers.is_empty()) {
-            answer.cheers = CheerCounts::NONE;
-        }
-        Ok(answers)
-    };
-    differential(input, decode, codec::encode).is_some()
+    differential(input, Answer::decode_list, codec::encode).is_some()
 }
 
 pub fn handshake(random: &mut Random) -> Vec<u8> {
