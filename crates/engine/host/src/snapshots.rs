@@ -483,9 +483,7 @@ impl Snapshots {
             return false;
         }
 
-        let lacks = |replica: &Replica| slot > replica.applied() && !replica.paxos().is_leader();
-        if !replicas.get(shard).is_some_and(lacks) {
-            // The replica has caught up meanwhile, or leads and gets the missing slots from the others' logs.
+        if !is_needed(replicas, shard, slot) {
             self.end(shard, replicas);
             return false;
         }
@@ -514,6 +512,11 @@ impl Snapshots {
         let free_at = self.free_at;
         let Some(pull) = self.pulls.get_mut(&shard) else { return };
         let Some(part) = pull.arrived.take() else { return };
+        // The replica may have caught up while the part waited. Its next delta would then be written on top of another checkpoint than
+        // the one it was taken against.
+        if !is_needed(replicas, shard, part.slot) {
+            return self.end(shard, replicas);
+        }
         if part.last && !replicas.get_mut(shard).is_some_and(Replica::begin_install) {
             // The replica's own checkpoint is being written.
             pull.arrived = Some(part);
@@ -565,6 +568,10 @@ impl Snapshots {
     pub fn handle_installed(&mut self, shard: ShardId, restored: Option<Restored>, replicas: &mut Replicas) {
         let from = self.pulls.get(&shard).map(|pull| pull.from);
         if let (Some(replica), Some(restored)) = (replicas.touch(shard), restored) {
+            debug_assert!(
+                restored.slot > replica.applied(),
+                "{shard}: a snapshot replaced the checkpoint of a later state"
+            );
             replica.install(from.unwrap_or(replica.me()), restored);
         }
         self.end(shard, replicas);
@@ -576,4 +583,9 @@ impl Snapshots {
         self.staged.remove(&shard);
         self.waiting.retain(|(waiting, _)| *waiting != shard);
     }
+}
+
+/// Whether the replica of `shard` needs the snapshot at `slot`. A leader gets the missing slots from the others' logs.
+fn is_needed(replicas: &Replicas, shard: ShardId, slot: Slot) -> bool {
+    replicas.get(shard).is_some_and(|replica| slot > replica.applied() && !replica.paxos().is_leader())
 }

@@ -154,3 +154,9 @@ fn a_snapshot_in_fragments_arrives_although_every_third_is_lost() {
     assert!(fragments > 6, "{fragments} fragments");
     recover_and_check(&mut cluster);
 }
+
+/// The replica applied past the snapshot while its last part waited for the disk. Its checkpoint then kept a report that was acknowledged.
+#[test]
+fn snapshot_does_not_replace_the_checkpoint_of_a_replica_that_has_overtaken_it() {
+    assert_eq!(sim::run::run(Plan::of_seed(7_403_485), false).failure, None);
+}

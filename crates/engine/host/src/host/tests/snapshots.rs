@@ -186,6 +186,26 @@ fn a_fetch_ends_if_the_replica_has_caught_up() {
 }
 
 #[test]
+fn last_part_is_not_installed_if_the_replica_catches_up_while_it_waits() {
+    let mut receiver = Receiver::asking();
+    let slot = Slot(receiver.applied().0 + 1);
+    receiver.part(N1, 1, None, b"a", false);
+    receiver.tick(MS);
+    assert!(stored(&receiver.part(N1, 1, Some(b"a"), b"b", true)).is_empty(), "the first is being stored");
+
+    receiver.nodes.now = receiver.now;
+    let leader = receiver.nodes.leader(SHARD).unwrap();
+    receiver.nodes.register(leader, SHARD);
+    receiver.nodes.advance(SECOND);
+    receiver.now = receiver.nodes.now;
+    assert!(receiver.applied() >= slot);
+
+    receiver.host().handle_staged(SHARD, true);
+    assert!(stored(&receiver.tick(Micros::ZERO)).is_empty());
+    assert_eq!(receiver.host().incoming_snapshots(), 0);
+}
+
+#[test]
 fn a_fetch_restarts_on_a_lost_or_mismatched_snapshot_and_ends_without_one() {
     let mut receiver = Receiver::asking();
     let slot = Slot(receiver.applied().0 + 10);
