@@ -115,6 +115,12 @@ impl Router<'_> {
         let leader = replica.leader().filter(|&node| node != cluster.me());
         // This replica may have missed an election, for instance while its disk was full.
         let leader = leader.map(|node| self.service.server_instead_of(shard, node).unwrap_or(node));
+        // A replica follows no leader of a configuration that it has yet to learn, which may take a whole snapshot.
+        if replica.paxos().lacks_configuration()
+            && let Some(server) = self.service.reported_server(shard)
+        {
+            return Some(Refusal::NotLeader { leader: Some(server) });
+        }
         if leader.is_some_and(|node| cluster.detector().healthy(now, node, quorum)) {
             return Some(Refusal::NotLeader { leader });
         }

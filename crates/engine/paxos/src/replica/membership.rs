@@ -101,11 +101,15 @@ impl Replica {
         self.source = (from != self.me).then_some(from);
         if let Some(catchup) = self.catchup.take() {
             // A snapshot from before the change that this replica has heard of does not say what comes after it, as a log would.
-            let more = self.highest_configuration > self.configuration.number;
-            self.fetch(from, if more { catchup.target.max(slot.next()) } else { catchup.target });
+            self.fetch(from, if self.lacks_configuration() { catchup.target.max(slot.next()) } else { catchup.target });
         }
         self.count_promises();
         self.check_invariants();
+    }
+
+    /// Whether this replica has heard of a later configuration than its own.
+    pub fn lacks_configuration(&self) -> bool {
+        self.highest_configuration > self.configuration.number
     }
 
     /// Notes that the log through this slot is gone.

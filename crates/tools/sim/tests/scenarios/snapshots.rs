@@ -2,9 +2,10 @@
 
 use crate::harness::*;
 use bytes::Bytes;
+use client_proto::{Failure, Reason};
 use std::sync::{Arc, Mutex};
 use wire::Change;
-use wire::peer::PeerMessage;
+use wire::peer::{Frame, PeerMessage};
 
 /// A cluster in which a new replica needs a snapshot.
 fn with_trimmed_log(snapshot_rate: u64) -> Cluster {
@@ -152,6 +153,29 @@ fn a_snapshot_in_fragments_arrives_although_every_third_is_lost() {
     assert!(cluster.run_until(120 * SECOND, |cluster| cluster.stats().installed > installed));
     let fragments = *fragments.lock().unwrap();
     assert!(fragments > 6, "{fragments} fragments");
+    recover_and_check(&mut cluster);
+}
+
+#[test]
+fn voter_that_waits_for_the_snapshot_of_a_later_configuration_names_the_leader() {
+    let mut cluster = with_trimmed_log(1 << 20);
+    cluster.crash(N3);
+    replace(&mut cluster, SHARD, N2, N4);
+    for nth in 60..80 {
+        claim_nth(&mut cluster, 0, nth);
+    }
+    cluster.run_for(SECOND);
+    let has_part = |frame: &Frame| frame.messages.iter().any(|message| matches!(message, PeerMessage::Part(_)));
+    cluster.interceptor().frames(move |_, to, frame| drop_if(to == N3 && has_part(frame)));
+    cluster.start(N3);
+    cluster.run_for(3 * SECOND);
+    assert!(replica(&cluster, N3).paxos().lacks_configuration());
+
+    let field = field(&cluster, 0);
+    let op = read(&mut cluster, 0, field, Level::Strong, Some(N3));
+    let refused = result(&mut cluster, 0, op, 10);
+    assert!(matches!(refused, Err(Failure::Unavailable { reason: Reason::NotLeader, .. })), "{refused:?}");
+    cluster.interceptor().clear();
     recover_and_check(&mut cluster);
 }
 
