@@ -228,6 +228,10 @@ impl ClientProto {
                 self.follow(key, node, hint, Reason::NoLeader);
             }
             Refusal::Moved { hint, .. } => {
+                let was_last_resort = !part.retries.cut_off.is_empty() && !self.votes(key, node);
+                if was_last_resort && self.is_cut_off(key) && hint.is_none_or(|hint| self.votes(key, hint)) {
+                    return self.give_up(key, Reason::NoQuorum);
+                }
                 self.look_up(node, key);
                 self.follow(key, node, hint, Reason::NoLeader);
             }
@@ -249,7 +253,7 @@ impl ClientProto {
                 part.retries.cut_off(node, missing);
                 self.clear_leader(key, node);
                 if self.is_cut_off(key) {
-                    return self.give_up(key, Reason::NoQuorum);
+                    return self.ask_for_relay(key, node);
                 }
                 self.back_off(key, Reason::NoQuorum, 0);
             }
@@ -450,6 +454,20 @@ impl ClientProto {
         let gone = |node: NodeId| !self.nodes.is_responsive(node) && !self.nodes.others_may_connect(self.now);
         let knows = |node: &NodeId| part.retries.cut_off.contains(node) || gone(*node);
         part.applied() == Applied::No && (part.only.is_some() || self.routes.row(bucket).voters.iter().all(knows))
+    }
+
+    /// No voter in reach knows of a leader, and `node` was the last to say so. Before giving up, asks the closest node if it is no voter: it
+    /// may know a relay that those voters do not reach.
+    fn ask_for_relay(&mut self, key: Key, node: NodeId) {
+        let closest = self.nodes.closest(self.options.home, Some(node));
+        let outsider = closest.filter(|closest| self.votes(key, node) && !self.votes(key, *closest));
+        let outsider = outsider.filter(|outsider| self.nodes.is_responsive(*outsider));
+        let part = self.parts.get_mut(key).expect("the caller has seen it");
+        if part.only.is_none() && outsider.is_some_and(|outsider| part.retries.follow(outsider)) {
+            self.parts.make_ready(key);
+        } else {
+            self.give_up(key, Reason::NoQuorum);
+        }
     }
 
     /// Tries again after a pause. (A report is asked for only once.)

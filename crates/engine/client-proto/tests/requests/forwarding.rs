@@ -1,10 +1,13 @@
 //! Requests that go through another node, because the leader is out of reach.
 
 use crate::harness::*;
-use client_proto::{Applied, Failure, Options};
+use client_proto::{Applied, Failure, Options, Reason};
 use paxos::NodeId;
 use wire::{AnswerBody, Refusal, Welcome};
 use world::{Deed, FeatureLevel, Outcome};
+
+const N4: NodeId = NodeId(4);
+const N5: NodeId = NodeId(5);
 
 fn route((node, request): &Sent) -> (NodeId, bool) {
     (*node, request.may_forward)
@@ -76,4 +79,39 @@ fn claim_whose_relay_loses_the_leader_has_an_unknown_outcome() {
     play.refuse(&sent, Refusal::Deposed);
     play.disconnect_all();
     assert!(matches!(play.run_out(), Failure::Unavailable { applied: Applied::Unknown, .. }));
+}
+
+/// A claim of a client beside n4, which reaches n5 and only one voter. That voter has no quorum.
+fn beside_voter_without_quorum() -> (Play, Sent) {
+    let mut play = Play::with(1, Options { home: Some(N4), ..Options::default() });
+    play.welcome(N4);
+    play.welcome(N5);
+    play.disconnect(N2);
+    play.disconnect(N3);
+    play.pass(1_000);
+    play.claim_in(0);
+    play.refuse_sent(Refusal::NoQuorum { missing: vec![N2, N3] });
+    let sent = play.one_sent();
+    assert_eq!(sent.0, N4);
+    (play, sent)
+}
+
+#[test]
+fn home_node_names_a_relay_that_the_voters_in_reach_do_not_know() {
+    let (mut play, sent) = beside_voter_without_quorum();
+    play.refuse(&sent, Refusal::Moved { hint: Some(N5), map_version: 0 });
+    let sent = play.sent().into_iter().find(|(node, _)| *node == N5).unwrap();
+    play.refuse(&sent, Refusal::Moved { hint: Some(N2), map_version: 0 });
+
+    let sent = play.sent().into_iter().find(|(_, request)| request.may_forward).unwrap();
+    assert_eq!(sent.0, N5);
+    apply_at(&mut play, &sent, N2);
+}
+
+#[test]
+fn claim_fails_at_once_if_the_home_node_knows_no_relay_either() {
+    let (mut play, sent) = beside_voter_without_quorum();
+    play.refuse(&sent, Refusal::Moved { hint: Some(N1), map_version: 0 });
+    let Failure::Unavailable { applied, reason, missing, .. } = play.failure() else { panic!("available") };
+    assert_eq!((applied, reason, missing), (Applied::No, Reason::NoQuorum, vec![N2, N3]));
 }
