@@ -102,7 +102,10 @@ impl Cluster {
 
         let impairments = client_proto::impairments(&reports, &shards);
         let scenario = Scenario { lose: nodes.clone(), impairments, ..Scenario::default() };
-        let mut spared: BTreeMap<_, _> = snapshot.shards.iter().map(|view| (view.shard, view.buckets.0)).collect();
+        // The snapshot may predate a change of members by one status report. The rehearsal then speaks of other voters.
+        let current = (snapshot.shards.iter())
+            .filter(|view| self.configuration(view.shard).is_some_and(|it| it.number == view.configuration));
+        let mut spared: BTreeMap<_, _> = current.map(|view| (view.shard, view.buckets.0)).collect();
         let rehearsal = rehearse(snapshot, &scenario, &mut |_| ()).expect("only a policy can be refused");
         rehearsal.stopped.iter().for_each(|stopped| _ = spared.remove(&stopped.shard));
         spared.into_values().collect()

@@ -27,6 +27,8 @@ pub(super) struct Recovery {
     /// Each shard's configuration number at the last check, and when one of them last changed.
     configurations: BTreeMap<ShardId, u64>,
     reconfigured_at: Time,
+    /// When the cluster was last found recovered, in a run that had yet to reach its minimum length.
+    settled_at: Time,
     /// One probe for each founding shard.
     probes: Vec<LivenessProbe>,
     complete: bool,
@@ -51,6 +53,7 @@ impl Recovery {
             repaired_at: None,
             configurations: BTreeMap::new(),
             reconfigured_at: Time::ZERO,
+            settled_at: Time::ZERO,
             probes: pools.iter().map(probe).collect(),
             complete: false,
             abandoned: false,
@@ -154,7 +157,7 @@ impl Cluster {
                 return self.oracle.report(self.now, "liveness", format!("{seconds} s after the repair, {what}"));
             }
             Some((what, _)) => self.trace.note(self.now, || format!("--         not recovered: {what}")),
-            None => {}
+            None => self.recovery.settled_at = self.now,
         }
 
         // A configuration change requested before the repair may since have added the incarnation of a lost disk.
@@ -178,10 +181,11 @@ impl Cluster {
     }
 
     /// The controller moves no replica to a node that has been up for less than [`STABLE_PERIOD`]. So the time-out starts with the last
-    /// change of members, but no later than that period after the repair.
+    /// change of members, but no later than that period after the repair. Work that begins after a recovery, such as a split, has a
+    /// time-out of its own.
     fn cluster_deadline(&self, repaired_at: Time) -> Time {
         let start = self.recovery.reconfigured_at.clamp(repaired_at, repaired_at.plus(STABLE_PERIOD));
-        start.plus(self.plan.limits.recovery_timeout)
+        start.max(self.recovery.settled_at).plus(self.plan.limits.recovery_timeout)
     }
 
     /// A tool whose request was lost just before the repair does nothing until that request times out.
@@ -280,7 +284,7 @@ impl Cluster {
     }
 
     /// The latest configuration of `shard`.
-    fn configuration(&self, shard: ShardId) -> Option<Configuration> {
+    pub(super) fn configuration(&self, shard: ShardId) -> Option<Configuration> {
         if !self.oracle.is_history_lost() {
             return self.oracle.configuration(shard);
         }
