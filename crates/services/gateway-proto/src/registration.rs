@@ -93,12 +93,24 @@ impl Registration<'_> {
     async fn create_tagged(&self, gateway: &dyn Gateway, region: &str) -> Result<Created, Error> {
         let mut names = LocalNames::new(gateway, self.name, region).await?;
         for nth in 0..MAX_CHOICES {
-            let Some(name) = self.choose(gateway, &mut names, nth).await? else { break };
+            let Some(name) = self.choose(gateway, &mut names, nth).await? else {
+                // A name that an earlier attempt has lost can no longer be reserved once its holder is banned or deleted.
+                if self.has_chosen(gateway, nth + 1).await? {
+                    continue;
+                }
+                break;
+            };
             if let created @ Ok(_) = self.create(gateway, name).await? {
                 return Ok(created);
             }
         }
         Ok(Err(NameTaken(None)))
+    }
+
+    /// Whether an attempt with this key has made an `nth` choice.
+    async fn has_chosen(&self, gateway: &dyn Gateway, nth: u8) -> Result<bool, Error> {
+        let Some(key) = self.key else { return Ok(false) };
+        Ok(gateway.cluster().binding(keys::for_name_choice(self.name, key, nth)).await?.is_some())
     }
 
     /// The reserved name that is this key's `nth` choice.

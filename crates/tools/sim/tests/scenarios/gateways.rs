@@ -249,3 +249,9 @@ fn episodes_of_a_hundred_seeds_keep_the_invariants() {
     }
     assert!(stats.killed_gateways > 1_000 && stats.late_writes > 500, "{stats}");
 }
+
+/// The registration had lost its first choice of a tag to a player who was then banned.
+#[test]
+fn repeated_registration_finds_its_account_behind_a_name_that_cannot_be_reserved() {
+    assert_eq!(gateways::run(7_413_096).1.map(|(violation, _)| violation), None);
+}
