@@ -202,9 +202,7 @@ impl Cluster {
             return self.oracle.report(time, "clients", format!("{op:?} of client {number} has a second outcome"));
         };
         self.trace.note(time, || format!("p{number}         {:?} completed: {result:?}", pending.operation));
-        // Simulated players go on while they are banned, which only the leader of a forwarded command notices.
-        let is_decided = matches!(result, Ok(_) | Err(Failure::NotAllowed { .. }));
-        self.health_check.on_completed(number, op, pending.number, is_decided);
+        self.health_check.on_completed(number, op, pending.number, result.as_ref().err());
         if let Ok(success) = &result {
             self.check_sla_read(&mut pending, success, &details);
             self.check_cheers(number, &pending.operation, success, &details);

@@ -10,7 +10,7 @@ use crate::machine::Machine;
 use crate::oracle::PlayerNo;
 use crate::player::{Operation, Player};
 use crate::test_world::bucket_of;
-use client_proto::OpId;
+use client_proto::{Failure, OpId};
 use paxos::NodeId;
 use wire::RequestNo;
 use world::{CharacterId, Command, FeatureLevel, FieldId};
@@ -40,16 +40,19 @@ struct Probe {
     timed_out: Vec<RequestNo>,
     attempts: u32,
     succeeded: bool,
+    is_banned: bool,
 }
 
 impl HealthCheck {
     /// Records the result of an operation, if it was a probe's claim.
-    pub fn on_completed(&mut self, player: PlayerNo, op: OpId, request: Option<RequestNo>, decided: bool) {
+    pub fn on_completed(&mut self, player: PlayerNo, op: OpId, request: Option<RequestNo>, failure: Option<&Failure>) {
         if let Some(probe) = self.probes.iter_mut().find(|probe| probe.player == player && probe.in_flight == Some(op))
         {
             probe.in_flight = None;
-            probe.succeeded |= decided;
-            probe.timed_out.extend(request.filter(|_| !decided));
+            probe.succeeded |= failure.is_none();
+            probe.timed_out.extend(request.filter(|_| failure.is_some()));
+            // Simulated players go on while they are banned. The leader refuses their forwarded commands whether it serves or not.
+            probe.is_banned |= matches!(failure, Some(Failure::NotAllowed { .. }));
         }
     }
 }
@@ -68,6 +71,7 @@ impl Cluster {
             timed_out: Vec::new(),
             attempts: 0,
             succeeded: false,
+            is_banned: false,
         };
         let probes = fields.flat_map(|field| players.clone().map(move |player| probe(player, field))).collect();
         self.health_check = HealthCheck { since: self.now, probes };
@@ -81,7 +85,7 @@ impl Cluster {
         for probe in &mut probes {
             let report = self.report_on(probe);
             probe.reported = (probe.reported.0 || report != Some(false), probe.reported.1 || report != Some(true));
-            if CLAIM_WINDOW.contains(&passed) && !probe.succeeded && probe.in_flight.is_none() {
+            if CLAIM_WINDOW.contains(&passed) && !probe.succeeded && !probe.is_banned && probe.in_flight.is_none() {
                 let claim = Command::Claim { field: probe.field, character: CharacterId(0) };
                 probe.in_flight = self.start_op(probe.player, Operation::Command(claim), None);
                 probe.attempts += u32::from(probe.in_flight.is_some());
@@ -91,12 +95,14 @@ impl Cluster {
             self.health_check.probes = probes;
             return self.queue.schedule(self.now.plus(SAMPLE_INTERVAL), Event::SampleHealth);
         }
-        for Probe { player, field, reported: (served, unserved), timed_out, attempts, succeeded, .. } in probes {
+        for Probe { player, field, reported: (served, unserved), timed_out, attempts, succeeded, is_banned, .. } in
+            probes
+        {
             // A claim decided after its client timed out is inconclusive: the shard is only slow.
             let is_decided =
                 |request| self.oracle.is_answered(player, request) || self.oracle.has_expired(player, request);
             let is_slow = !succeeded && timed_out.into_iter().any(is_decided);
-            if served == unserved || attempts == 0 || is_slow {
+            if served == unserved || attempts == 0 || is_slow || is_banned {
                 continue;
             }
             let (node, shard) = (self.players[player].home(), self.map.shard_of(bucket_of(field)).shard);

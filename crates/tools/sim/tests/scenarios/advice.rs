@@ -73,10 +73,11 @@ fn checks_of_health_and_advice_allow_for_faults_of_disks() {
     }
 }
 
-/// A relay that is no voter; members that change just before a rehearsal; a split just before the time-out of the recovery.
+/// A relay that is no voter; members that change just before a rehearsal; a split just before the time-out of the recovery; a banned
+/// player's claim that is forwarded to a stalled leader.
 #[test]
 fn checks_hold_beside_distant_relays_and_late_changes() {
-    for seed in [7_402_590, 7_405_665, 7_405_631] {
+    for seed in [7_402_590, 7_405_665, 7_405_631, 7_414_686] {
         assert_eq!(sim::run::run(Plan::of_seed(seed), false).failure, None, "seed {seed}");
     }
 }
