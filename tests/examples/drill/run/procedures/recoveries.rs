@@ -23,7 +23,14 @@ impl Drill {
         if self.has_spare_player() && self.dice.one_in(2) {
             self.log("    the archiver dies first");
             self.site.kill_archiver();
+
+            // The credentials do not show when its copy has the change: a login reads the list at the leader.
+            let list = self.site.cluster().data().join(format!("{survivor}/data/ACCESS"));
+            let before = fs::read(&list).ok();
             self.dice.pick([Self::ban, Self::revoke])(self);
+            until("the survivor has stored the change", LONG, || {
+                (fs::read(&list).ok() != before).then_some(()).ok_or_else(|| format!("{} is unchanged", list.display()))
+            });
             self.check_credentials();
         }
 
