@@ -26,7 +26,8 @@
 //!
 //! * An attempt is *resolved* by a refusal after which it can never take effect (`NotLeader`, `Moved`, `Overloaded`,
 //!   `NoQuorum`, `NotAllowed`, `Invalid`). An attempt is *open* if it timed out, if it was under way when its
-//!   connection broke, or if its leader was `Deposed`, which a relay also says of a leader that it has lost: it may have been applied, or may still be.
+//!   connection broke, or if its leader was `Deposed`: it may have been applied, or may still be. A relay that loses the
+//!   leader answers `Deposed` too.
 //! * `Applied` holds for the number, whichever attempt it answers. So does `Expired`: log time never runs backwards, so
 //!   an attempt that has not been decided yet will also find that the deadline has passed. As long as the operation has
 //!   time left, it goes on under a new number, with a deadline based on the log's clock, which the refusal contains.

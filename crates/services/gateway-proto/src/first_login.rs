@@ -194,7 +194,8 @@ impl Intent {
 
     /// Binds the identity to the account. Returns false if it belongs to another player.
     async fn bind(self, gateway: &dyn Gateway, identity: &Link, account: Account) -> Result<bool, Error> {
-        let (cluster, binding) = (gateway.cluster(), Binding::to_account(self.0.player, account));
+        let cluster = gateway.cluster();
+        let binding = Binding::to_account(self.0.player, account);
         while cluster.bind(identity.id, binding).await? != binding {
             // A binding without a listing goes now. One with a listing is from a gateway of release 0.3, which records no intent.
             if let Some((winner, ..)) = identities::holder(gateway, identity.id).await? {

@@ -228,8 +228,9 @@ impl ClientProto {
                 self.follow(key, node, hint, Reason::NoLeader);
             }
             Refusal::Moved { hint, .. } => {
-                let was_last_resort = !part.retries.cut_off.is_empty() && !self.votes(key, node);
-                if was_last_resort && self.is_cut_off(key) && hint.is_none_or(|hint| self.votes(key, hint)) {
+                // A node that was asked for a relay knows none if it only names a voter.
+                let was_asked_for_relay = !part.retries.cut_off.is_empty() && !self.votes(key, node);
+                if was_asked_for_relay && self.is_cut_off(key) && hint.is_none_or(|hint| self.votes(key, hint)) {
                     return self.give_up(key, Reason::NoQuorum);
                 }
                 self.look_up(node, key);
@@ -460,10 +461,10 @@ impl ClientProto {
     /// may know a relay that those voters do not reach.
     fn ask_for_relay(&mut self, key: Key, node: NodeId) {
         let closest = self.nodes.closest(self.options.home, Some(node));
-        let outsider = closest.filter(|closest| self.votes(key, node) && !self.votes(key, *closest));
-        let outsider = outsider.filter(|outsider| self.nodes.is_responsive(*outsider));
+        let may_know = |other: &NodeId| !self.votes(key, *other) && self.nodes.is_responsive(*other);
+        let non_voter = closest.filter(|closest| self.votes(key, node) && may_know(closest));
         let part = self.parts.get_mut(key).expect("the caller has seen it");
-        if part.only.is_none() && outsider.is_some_and(|outsider| part.retries.follow(outsider)) {
+        if part.only.is_none() && non_voter.is_some_and(|next| part.retries.follow(next)) {
             self.parts.make_ready(key);
         } else {
             self.give_up(key, Reason::NoQuorum);

@@ -237,8 +237,8 @@ impl ClientProto {
         let part = self.parts.get(key).expect("the caller has seen it");
         if let Some(only) = part.only {
             // A player waits for the holdings, which the shards can also report one by one.
-            let is_hopeless = matches!(part.body, Body::Holdings(_)) && !self.nodes.is_responsive(only);
-            return Some(only).filter(|node| self.nodes.is_connected(*node) && !is_hopeless);
+            let skips_silent = matches!(part.body, Body::Holdings(_)) && !self.nodes.is_responsive(only);
+            return Some(only).filter(|node| self.nodes.is_connected(*node) && !skips_silent);
         }
         if part.is_leaderless() {
             return self.nodes.closest(self.options.home, part.retries.avoid);

@@ -96,9 +96,9 @@ impl Forwarding {
 
     /// Removes the requests that have timed out or whose leader `is_lost`, and returns their clients.
     pub fn abandon(&mut self, now: Mono, is_lost: impl Fn(NodeId) -> bool) -> Vec<Origin> {
-        let is_hopeless =
+        let is_abandoned =
             |(_, pending): &(&u64, &Pending)| now.since(pending.sent) > TIMEOUT || is_lost(pending.leader);
-        let labels: Vec<u64> = self.pending.iter().filter(is_hopeless).map(|(label, _)| *label).collect();
+        let labels: Vec<u64> = self.pending.iter().filter(is_abandoned).map(|(label, _)| *label).collect();
         labels.into_iter().filter_map(|label| self.remove(label)).collect()
     }
 

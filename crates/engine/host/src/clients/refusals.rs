@@ -32,7 +32,8 @@ impl Router<'_> {
 
     /// The peer to forward a request to: the leader of its shard, if the request needs the leader and that is another node.
     pub fn leader_for(&self, body: &RequestBody) -> Option<NodeId> {
-        let (shard, service) = (self.led_shard(body)?, self.service);
+        let shard = self.led_shard(body)?;
+        let service = self.service;
         let followed = service.replicas.get(shard).and_then(|replica| service.serving_leader(shard, replica));
         let leader = followed.or_else(|| service.reported_server(shard))?;
         (leader != service.cluster.me() && service.cluster.forwards_with(leader)).then_some(leader)
@@ -111,16 +112,17 @@ impl Router<'_> {
         if replica.paxos().is_leader() && !self.is_disk_full {
             return None;
         }
-        let quorum = replica.paxos().quorum();
-        let leader = replica.leader().filter(|&node| node != cluster.me());
-        // This replica may have missed an election, for instance while its disk was full.
-        let leader = leader.map(|node| self.service.server_instead_of(shard, node).unwrap_or(node));
         // A replica follows no leader of a configuration that it has yet to learn, which may take a whole snapshot.
         if replica.paxos().lacks_configuration()
             && let Some(server) = self.service.reported_server(shard)
         {
             return Some(Refusal::NotLeader { leader: Some(server) });
         }
+
+        let quorum = replica.paxos().quorum();
+        let leader = replica.leader().filter(|&node| node != cluster.me());
+        // This replica may have missed an election, for instance while its disk was full.
+        let leader = leader.map(|node| self.service.server_instead_of(shard, node).unwrap_or(node));
         if leader.is_some_and(|node| cluster.detector().healthy(now, node, quorum)) {
             return Some(Refusal::NotLeader { leader });
         }

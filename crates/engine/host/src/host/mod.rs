@@ -192,8 +192,12 @@ impl Host {
     }
 
     fn router(&self, now: Mono) -> Router<'_> {
-        let (is_disk_full, is_disk_hung) = (self.is_disk_full(), self.disk.is_hung(now));
-        Router { service: self.service(now), map: self.routing.map(), is_disk_full, is_disk_hung }
+        Router {
+            service: self.service(now),
+            map: self.routing.map(),
+            is_disk_full: self.is_disk_full(),
+            is_disk_hung: self.disk.is_hung(now),
+        }
     }
 
     /// Puts the default read levels into the map that clients get. Until the directory has a policy they come from this node's file, if
