@@ -73,11 +73,22 @@ fn checks_of_health_and_advice_allow_for_faults_of_disks() {
     }
 }
 
-/// A relay that is no voter; members that change just before a rehearsal; a split just before the time-out of the recovery; a banned
-/// player's claim that is forwarded to a stalled leader.
+/// A relay that is no voter; a split just before the time-out of the recovery; a banned player's claim that is forwarded to a stalled
+/// leader.
 #[test]
 fn checks_hold_beside_distant_relays_and_late_changes() {
-    for seed in [7_402_590, 7_405_665, 7_405_631, 7_414_686] {
+    for seed in [7_402_590, 7_405_631, 7_414_686] {
         assert_eq!(sim::run::run(Plan::of_seed(seed), false).failure, None, "seed {seed}");
+    }
+}
+
+#[test]
+fn rehearsal_covers_no_shard_whose_voters_have_changed_since_its_snapshot() {
+    // The controller polls once a second, so the change must fall at each phase of that second in turn.
+    for phase in 0..10 {
+        let mut cluster = managed_cluster(7, 5, 1);
+        cluster.run_for(phase * 100 * MS);
+        replace(&mut cluster, SHARD, N3, N4);
+        assert!(cluster.spared_by_advice(&[N2, N4].into()).is_empty(), "phase {phase}");
     }
 }
