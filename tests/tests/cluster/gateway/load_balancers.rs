@@ -17,6 +17,8 @@ const SILENCE: Duration = Duration::from_secs(15);
 #[derive(Clone, Copy, Debug)]
 enum Balancer {
     Nginx,
+    /// Always tries a failed gateway again, as the recipe does at the instant when `fail_timeout` expires.
+    NginxWithoutExclusion,
     Haproxy,
 }
 
@@ -29,13 +31,22 @@ pub fn recipe(language: &str) -> String {
 }
 
 impl Balancer {
+    fn recipe(self, language: &str) -> String {
+        let printed = recipe(language);
+        let Self::NginxWithoutExclusion = self else { return printed };
+        assert!(printed.contains("fail_timeout=3s"));
+        printed.replace("fail_timeout=3s", "max_fails=0")
+    }
+
     /// Surrounds the recipe with Debian's defaults, and replaces only its addresses.
     fn start(self, cluster: &Cluster, address: SocketAddr, gateways: &[StandaloneGateway; 2]) -> Program {
         let addressed = |language| {
-            recipe(language).replace("10.0.1.1:8080", &gateways[0].http).replace("10.0.1.2:8080", &gateways[1].http)
+            self.recipe(language)
+                .replace("10.0.1.1:8080", &gateways[0].http)
+                .replace("10.0.1.2:8080", &gateways[1].http)
         };
         let (program, arguments, configuration) = match self {
-            Self::Nginx => (
+            Self::Nginx | Self::NginxWithoutExclusion => (
                 "/usr/sbin/nginx",
                 "-e stderr -p . -c balancer.conf",
                 format!(
@@ -194,6 +205,13 @@ fn haproxy_answers_every_request_while_a_machine_is_off() {
 #[ignore = "needs nginx"]
 fn nginx_answers_every_request_while_a_gateway_is_frozen() {
     check_frozen_gateway(Balancer::Nginx, Duration::ZERO);
+}
+
+/// If the request chose a gateway on its own, it would go to the frozen one that its check had just passed over.
+#[test]
+#[ignore = "needs nginx"]
+fn nginx_sends_a_request_to_the_gateway_that_passed_its_check() {
+    check_frozen_gateway(Balancer::NginxWithoutExclusion, Duration::ZERO);
 }
 
 #[test]
