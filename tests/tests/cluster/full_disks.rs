@@ -49,7 +49,8 @@ fn wait_full(cluster: &Cluster, node: NodeId) {
 fn a_node_starts_without_space_for_its_pid_file() {
     let mut cluster = Cluster::prepare("full-home", Size { nodes: 1, shards: 1 });
     cluster.found();
-    let (home, aside) = (cluster.home(N1), cluster.folder().join("aside"));
+    let home = cluster.home(N1);
+    let aside = cluster.folder().join("aside");
     must(std::fs::rename(&home, &aside));
     let disk = must(SmallDisk::mount(&home, 256 << 20));
     for entry in must(std::fs::read_dir(&aside)).flatten() {

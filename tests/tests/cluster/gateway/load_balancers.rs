@@ -38,7 +38,7 @@ impl Balancer {
         printed.replace("fail_timeout=3s", "max_fails=0")
     }
 
-    /// Surrounds the recipe with Debian's defaults, and replaces only its addresses.
+    /// Surrounds the recipe with Debian's defaults, and replaces its addresses.
     fn start(self, cluster: &Cluster, address: SocketAddr, gateways: &[StandaloneGateway; 2]) -> Program {
         let addressed = |language| {
             self.recipe(language)
