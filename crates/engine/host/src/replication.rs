@@ -4,11 +4,12 @@
 //! *spare* voter gets it with the next frame or the next *flush*, and usually learns from the same message that it is chosen. A flush also
 //! sends the commit watermarks that no Accept has carried. Messages are only delayed, so safety does not depend on this module.
 
-use crate::clock::{Micros, Mono};
+use crate::clock::{MS, Micros, Mono};
 use crate::outbox::Outbox;
-use crate::period::{Period, QUIET_AFTER};
+use crate::period::Period;
 use crate::replicas::Replicas;
 use crate::voter_ranking::VoterRanking;
+use pacing::Budget;
 use paxos::{Message, NodeId, Slot, Value};
 use placement::ShardId;
 use shard::Replica;
@@ -36,7 +37,7 @@ pub(crate) struct Replication {
     next_flush: Option<Mono>,
     /// The peers that have had that flush ahead of its time.
     flushed_early: Vec<NodeId>,
-    busy_until: Mono,
+    budget: Budget,
 }
 
 impl Replication {
@@ -49,6 +50,7 @@ impl Replication {
         message: &Message,
     ) -> bool {
         let Message::Accept { at: slot, values, .. } = message else { return false };
+        self.budget.charge(now.0 / MS.0, 1);
         if leader.paxos().quorum().contains(to) && self.ranking.needs_race(*slot, to) {
             self.ranking.begin_race(shard, *slot);
             return false;
@@ -97,7 +99,6 @@ impl Replication {
         self.send_watermarks(&|node| is_owed(node) && is_reachable(node), replicas);
         self.unflushed.retain(|shard| replicas.get(*shard).is_some_and(|leader| leader.wants_flush(is_reachable)));
         outbox.release_deferred(is_owed);
-        self.busy_until = now.plus(QUIET_AFTER);
     }
 
     /// Flushes to the peers that get a frame in this turn anyway. The others get this turn's slots once those are chosen, and then need
@@ -128,7 +129,7 @@ impl Replication {
         if self.unflushed.is_empty() && !outbox.has_deferred() {
             self.next_flush = None;
             self.flushed_early.clear();
-        } else if now < self.busy_until {
+        } else if self.budget.is_exhausted(now.0 / MS.0) {
             self.next_flush.get_or_insert(period.background_round());
         } else {
             self.next_flush.get_or_insert(now.plus(Micros::from_ms(pacing::QUIET_FLUSH_MS)));

@@ -333,6 +333,11 @@ impl Nodes {
         self.run_until_idle();
     }
 
+    /// Exhausts the node's budget of immediate flushes, which lasts for a quarter of a second.
+    pub fn make_busy(&mut self, node: NodeId, shard: ShardId) {
+        (0..50).for_each(|_| self.write(node, shard));
+    }
+
     fn submit(&mut self, node: NodeId, shard: ShardId, player: PlayerName, command: Command) -> u64 {
         let (client, number, deadline) = (ClientId(9), RequestNo(self.requests + 1), self.now().wall.plus(10_000));
         let envelope = Envelope::Command(Ticket { client, number, floor: number, deadline, player }, command);

@@ -4,6 +4,8 @@ use crate::Grid;
 
 /// A busy node sends what is not urgent once in this time.
 pub const PERIOD_MS: u64 = 40;
+/// A node is busy while it has more changes to push, or more Accepts to send, than this in a second.
+pub(crate) const IMMEDIATE_PER_SECOND: u64 = 200;
 /// A node or a stream that has sent nothing for this long is quiet, and does not wait for the period.
 pub const QUIET_AFTER_MS: u64 = 250;
 
@@ -41,6 +43,11 @@ pub const PUSH_WITH_ANSWER_MS: u64 = MAX_BATCH_WAIT_MS - MIN_BATCH_WAIT_MS;
 pub const MAX_PUSH_GAP_MS: u64 = 3 * PERIOD_MS;
 /// After a burst, a client sends a node its new subscriptions once in this time.
 pub const ASK_INTERVAL_MS: u64 = 125;
+
+/// While players return, a gateway admits some of them after each pause of this length.
+pub const RETURN_TICK_MS: u64 = 10;
+/// How many it admits then for each of its threads.
+pub const RETURNS_PER_TICK: usize = 10;
 
 /// After a gateway has written to many viewers, it combines changes for this long: the pushes of other nodes are about to arrive.
 pub const FAN_OUT_WINDOW_MS: u64 = PERIOD_MS / 5;

@@ -7,11 +7,14 @@
 //! | `grid` | moments of the wall clock at which all processes send |
 //! | `delays` | the constants |
 //! | `batcher` | how long a gateway's requests wait |
+//! | `budget` | whether a node is busy enough to wait at all |
 
 mod batcher;
+mod budget;
 mod delays;
 mod grid;
 
 pub use batcher::{Batcher, grid_for};
+pub use budget::Budget;
 pub use delays::*;
 pub use grid::Grid;

@@ -33,6 +33,10 @@ impl Timer {
     /// Completes at `deadline`.
     pub async fn until(&mut self, deadline: Mono) {
         self.0.take_if(|(set_for, _)| *set_for != deadline);
+        // tokio rounds every sleep up to its next millisecond, even one that is due.
+        if deadline <= now().mono {
+            return tokio::task::yield_now().await;
+        }
         let start = || (deadline, Box::pin(sleep(Duration::from_micros(deadline.since(now().mono).0))));
         self.0.get_or_insert_with(start).1.as_mut().await;
         self.0 = None;

@@ -196,6 +196,9 @@ fn after_every_step_of_a_random_history_each_kind_of_follower_has_what_a_read_re
                     "a restart"
                 }
                 7 => {
+                    // A claim that is dated an hour back and leaves on a dead connection has an unknown outcome. So the client first
+                    // gets the time to notice a restart.
+                    cluster.run_for(2 * SECOND);
                     claim_nth(&mut cluster, 0, version as usize);
                     cluster.subscribe(1 + random.index(AUTHORS - 1), Topic::Channel(channel.id(SEED)));
                     "a claim and a new follower"

@@ -17,10 +17,11 @@ mod subscription;
 
 pub(crate) use sources::Sources;
 
-use crate::clock::{Micros, Mono, Now};
+use crate::clock::{MS, Micros, Mono, Now};
 use crate::period;
 use crate::replicas::Replicas;
 use overview::Overview;
+use pacing::Budget;
 use paxos::Slot;
 use placement::ShardId;
 use primitives::{FeatureLevel, FieldId};
@@ -82,6 +83,9 @@ pub(crate) struct Streams {
     next_expiry: Mono,
     /// When the busy streams push next.
     period_end: Mono,
+    /// The changes that this turn has marked in any stream, which the end of the turn charges to the budget.
+    changes: u64,
+    budget: Budget,
     subscribed: u64,
 }
 
@@ -223,6 +227,7 @@ impl Streams {
     fn mark(&mut self, topic: Topic, shard: ShardId, change: Change) {
         let Some(conns) = self.subscribers.get(&topic) else { return };
         let before = self.marked_slot(shard);
+        self.changes += conns.len() as u64;
         for conn in conns {
             if let Some(stream) = self.by_conn.get_mut(conn) {
                 stream.mark(topic, (shard, before), change);
@@ -308,6 +313,8 @@ impl Streams {
         }
 
         let gap = Micros::from_ms(self.timers.len().saturating_sub(UNPACED_STREAMS) as u64).min(MAX_GAP);
+        self.budget.charge(now.0 / MS.0, std::mem::take(&mut self.changes));
+        let gap = self.budget.is_exhausted(now.0 / MS.0).then_some(gap);
 
         // The stream that has waited longest goes first.
         let mut due = Vec::new();

@@ -222,16 +222,17 @@ impl Stream {
         }
     }
 
-    /// Sets the time for the changes that this turn has marked. A busy stream waits for the end of a period, at least `gap` after its
-    /// last push.
-    pub fn schedule(&mut self, now: Mono, period_end: Mono, gap: Micros) {
+    /// Sets the time for the changes that this turn has marked. A busy node gives a `gap`: a stream that has pushed recently then waits
+    /// for the end of a period, at least that long after its last push.
+    pub fn schedule(&mut self, now: Mono, period_end: Mono, gap: Option<Micros>) {
         if self.due.is_empty() && self.moved.is_empty() {
             self.next_push = None;
             return;
         }
 
         let recent = self.updated.filter(|at| now.since(*at) < QUIET_AFTER);
-        self.next_push.get_or_insert_with(|| recent.map_or(now, |at| end_after(period_end, at.plus(gap))));
+        self.next_push
+            .get_or_insert_with(|| recent.zip(gap).map_or(now, |(at, gap)| end_after(period_end, at.plus(gap))));
     }
 
     /// Lets the due topics share the packet of this turn's answers. Returns whether they do.

@@ -36,7 +36,7 @@ fn a_quorum_gets_a_slot_at_once_and_every_follower_applies_it_after_the_flush() 
 #[test]
 fn a_busy_leader_flushes_shortly_before_the_end_of_a_period() {
     let (mut nodes, [leader, ..]) = with_spare();
-    nodes.write(leader, SHARD);
+    nodes.make_busy(leader, SHARD);
     nodes.advance(5 * MS);
 
     nodes.write(leader, SHARD);
@@ -44,9 +44,20 @@ fn a_busy_leader_flushes_shortly_before_the_end_of_a_period() {
 }
 
 #[test]
+fn a_leader_with_fifty_commands_a_second_flushes_each_after_five_milliseconds() {
+    let (mut nodes, [leader, _, spare]) = with_spare();
+    for _ in 0..50 {
+        nodes.write(leader, SHARD);
+        nodes.advance(5 * MS);
+        assert_eq!(nodes.replica(spare).applied(), nodes.replica(leader).applied());
+        nodes.advance(15 * MS);
+    }
+}
+
+#[test]
 fn a_command_shortly_before_the_flush_takes_it_along_to_its_quorum() {
     let (mut nodes, [leader, followers @ ..]) = with_spare();
-    nodes.write(leader, SHARD);
+    nodes.make_busy(leader, SHARD);
     nodes.advance((80 - nodes.now().wall.0 % 40) * MS);
     nodes.write(leader, SHARD);
     let slot = nodes.replica(leader).applied();

@@ -51,11 +51,32 @@ fn a_change_between_the_read_and_the_subscription_is_pushed_and_other_chunks_are
     assert_eq!(versions(&pushes(&mut nodes)), [[3]]);
 }
 
+/// Exhausts the budget of immediate pushes with changes of a watched field, and takes the pushes.
+fn make_busy(nodes: &mut Nodes, leader: NodeId, field: FieldId) {
+    (0..100).for_each(|_| change(nodes, leader, field));
+    pushes(nodes);
+    nodes.advance(16 * MS);
+}
+
+#[test]
+fn a_node_with_a_hundred_changes_a_second_pushes_each_at_once() {
+    let (mut nodes, leader, _) = elected();
+    let field = nodes.claim(leader, 1)[0];
+    ask(&mut nodes, leader, watch(field, Slot::ZERO));
+
+    for _ in 0..100 {
+        change(&mut nodes, leader, field);
+        assert!(nodes.answers.drain(..).any(|(_, answer)| matches!(answer.body, AnswerBody::Push(_))));
+        nodes.advance(10 * MS);
+    }
+}
+
 #[test]
 fn a_new_subscription_waits_for_a_busy_streams_period_and_a_heartbeat_does_not() {
     let (mut nodes, leader, _) = elected();
     let fields = nodes.claim(leader, 2);
     ask(&mut nodes, leader, watch(fields[0], Slot::ZERO));
+    make_busy(&mut nodes, leader, fields[0]);
 
     let mut is_pushed_at_once = |ask| {
         nodes.ask(leader, RequestBody::Stream(Box::new(ask)));
@@ -71,6 +92,7 @@ fn a_busy_stream_pushes_with_an_answer_but_not_with_every_one() {
     let (mut nodes, leader, _) = elected();
     let field = nodes.claim(leader, 1)[0];
     ask(&mut nodes, leader, watch(field, Slot::ZERO));
+    make_busy(&mut nodes, leader, field);
 
     let mut is_pushed_at_once = || {
         change(&mut nodes, leader, field);
@@ -86,6 +108,7 @@ fn a_stream_that_pushes_with_an_answer_no_longer_counts_as_waiting() {
     let (mut nodes, leader, _) = elected();
     let field = nodes.claim(leader, 1)[0];
     ask(&mut nodes, leader, watch(field, Slot::ZERO));
+    make_busy(&mut nodes, leader, field);
 
     // The second change of each pair waits for the period's end, unless the next answer comes first.
     let mut timers_after_pushes = Vec::new();
