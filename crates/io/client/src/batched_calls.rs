@@ -21,7 +21,7 @@ impl<T> BatchedCalls<T> {
 
     pub fn push(&mut self, call: T, now: Now, wall: SystemTime, links: usize) {
         self.calls.push(call);
-        let grid = self.batcher.note_request(now.0 / 1_000, links);
+        let grid = self.batcher.note_request(now.0 / 1_000);
         let Some(grid) = grid.filter(|_| self.calls.len() < links * FULL_BATCH) else {
             self.deadline = Some(now);
             return;
@@ -59,7 +59,7 @@ mod tests {
 
     fn busy() -> BatchedCalls<usize> {
         let mut batched = BatchedCalls::new();
-        for nth in 0..100 {
+        for nth in 0..300 {
             batched.push(nth, Now(0), wall(0), 1);
             assert_eq!(batched.deadline(), Some(Now(0)), "the client was quiet so far");
             batched.take();
