@@ -13,6 +13,7 @@
 //!    in one frame). Then call [`ClientProto::poll_outcome`] until it returns nothing, or
 //!    [`ClientProto::drain_outcomes`]. Every started operation has exactly one outcome.
 //! 4. After [`ClientProto::subscribe`], also call [`ClientProto::poll_notice`] before `poll_transmit`.
+//! 5. After [`ClientProto::set_idle_policy`], also call [`ClientProto::poll_idle`] and [`ClientProto::poll_dial`] after `poll_transmit`.
 //!
 //! A request returned by `poll_transmit` must either be handed to that node's connection or be followed by
 //! `handle_disconnected`. A connection must deliver each request at most once, and must deliver no answers after it has
@@ -77,7 +78,7 @@ pub use details::{Delay, Details, SlaCounts, SlaResult};
 pub use nodes::WelcomeError;
 pub use options::Options;
 pub use packed_fields::PackedFields;
-pub use proto::{ClientProto, ClusterUpdates};
+pub use proto::{ClientProto, ClusterUpdates, IdlePolicy};
 pub use routes::BrokenMap;
 pub use shard_status::{ShardStatus, Shards};
 pub use stop_check::{StopCheck, impairments};

@@ -54,10 +54,25 @@ const LATENCY_MAX_AGE: Duration = Duration::from_millis(100);
 /// A clock that is ahead of the others by more than this does not determine the deadlines.
 const MAX_SKEW_MS: u64 = 5_000;
 
+/// The state of the connection to a node.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Link {
+    /// The connection was lost, or a dial has failed. The embedder keeps dialling.
+    #[default]
+    Down,
+    Open,
+    /// This client has closed an unused connection. Routing presumes that the node is up.
+    Idle,
+    /// An idle node is needed again, since this time.
+    Dialling(Now),
+}
+
 #[derive(Debug, Default)]
 struct Node {
-    connected: bool,
+    link: Link,
     connected_at: Now,
+    /// When a request last left for it.
+    used: Now,
     heard: Now,
     /// How many probes it has left unanswered. An attempt that timed out while it said nothing counts as many.
     unanswered: u32,
@@ -73,7 +88,15 @@ struct Node {
 
 impl Node {
     fn is_responsive(&self) -> bool {
-        self.connected && !self.is_silent()
+        self.is_available() && !self.is_silent()
+    }
+
+    fn is_available(&self) -> bool {
+        self.link != Link::Down
+    }
+
+    fn is_connected(&self) -> bool {
+        self.link == Link::Open
     }
 
     fn is_silent(&self) -> bool {
@@ -92,12 +115,20 @@ pub(crate) struct Nodes {
 
 impl Nodes {
     pub fn welcomed(&mut self, now: Now, node: NodeId, time: Millis, reads: FeatureLevel) {
-        if !self.known.values().any(|other| other.connected) {
+        if !self.known.values().any(Node::is_available) {
             self.first = now;
         }
         let entry = self.known.entry(node).or_default();
-        *entry =
-            Node { connected: true, connected_at: now, heard: now, clock: Some((time, now)), reads, ..Node::default() };
+        *entry = Node {
+            link: Link::Open,
+            connected_at: now,
+            used: now,
+            heard: now,
+            latency: entry.latency.filter(|_| !entry.is_connected()),
+            clock: Some((time, now)),
+            reads,
+            ..Node::default()
+        };
         self.set_clock(now);
     }
 
@@ -111,7 +142,7 @@ impl Nodes {
         if let Some(entry) = self.known.get_mut(&node) {
             *entry = Node::default();
             // The clock of the last node to disconnect is kept until another node reports the time.
-            if self.known.values().any(|other| other.connected) {
+            if self.known.values().any(Node::is_available) {
                 self.known.remove(&node);
                 self.set_clock(now);
             }
@@ -123,8 +154,45 @@ impl Nodes {
         self.known.get(&node).map_or(FeatureLevel::FIRST, |node| node.reads)
     }
 
+    pub fn link(&self, node: NodeId) -> Link {
+        self.known.get(&node).map_or(Link::Down, |node| node.link)
+    }
+
     pub fn is_connected(&self, node: NodeId) -> bool {
-        self.known.get(&node).is_some_and(|node| node.connected)
+        self.link(node) == Link::Open
+    }
+
+    /// Whether requests may be routed to the node: it is connected, or can be dialled.
+    pub fn is_available(&self, node: NodeId) -> bool {
+        self.link(node) != Link::Down
+    }
+
+    pub fn count(&self) -> usize {
+        self.known.len()
+    }
+
+    /// The responsive nodes, each with its link and the time of its last request.
+    pub fn responsive_links(&self) -> impl Iterator<Item = (NodeId, Link, Now)> {
+        self.known.iter().filter(|(_, node)| node.is_responsive()).map(|(id, node)| (*id, node.link, node.used))
+    }
+
+    /// Notes that a request is about to leave for `node`, and returns the link as it was. An idle node becomes a dialled one.
+    pub fn note_use(&mut self, now: Now, node: NodeId) -> Link {
+        let Some(entry) = self.known.get_mut(&node) else { return Link::Down };
+        entry.used = now;
+        let link = entry.link;
+        if link == Link::Idle {
+            entry.link = Link::Dialling(now);
+        }
+        link
+    }
+
+    /// An idle node keeps its latency and its level. Its clock is dropped, because it could not report a correction.
+    pub fn closed(&mut self, now: Now, node: NodeId) {
+        if let Some(entry) = self.known.get_mut(&node) {
+            (entry.link, entry.clock) = (Link::Idle, None);
+            self.set_clock(now);
+        }
     }
 
     /// Whether the first node has connected only just now, so that others may follow.
@@ -132,19 +200,19 @@ impl Nodes {
         now.since(self.first) < CONNECT_WINDOW
     }
 
-    /// Whether the node is connected and not silent.
+    /// Whether the node is available and not silent.
     pub fn is_responsive(&self, node: NodeId) -> bool {
         self.known.get(&node).is_some_and(Node::is_responsive)
     }
 
     /// Whether requests for `leader` should be forwarded: it is silent, or has had time to connect and has not.
     pub fn is_out_of_reach(&self, now: Now, leader: NodeId) -> bool {
-        !self.is_responsive(leader) && (self.is_connected(leader) || !self.others_may_connect(now))
+        !self.is_responsive(leader) && (self.is_available(leader) || !self.others_may_connect(now))
     }
 
-    /// Any responsive node.
+    /// Any responsive node that is connected.
     pub fn any_responsive(&self) -> Option<NodeId> {
-        self.known.iter().find(|(_, node)| node.is_responsive()).map(|(id, _)| *id)
+        self.known.iter().find(|(_, node)| node.is_connected() && !node.is_silent()).map(|(id, _)| *id)
     }
 
     /// Whether a connected node is silent.
@@ -169,7 +237,7 @@ impl Nodes {
 
     /// The connected nodes that have sent nothing for so long; each is now asked whether it is there.
     pub fn probe(&mut self, now: Now, quiet: Duration) -> Vec<NodeId> {
-        let quiet = self.known.iter_mut().filter(|(_, node)| node.connected && now.since(node.heard) >= quiet);
+        let quiet = self.known.iter_mut().filter(|(_, node)| node.is_connected() && now.since(node.heard) >= quiet);
         let ask = |(id, node): (&NodeId, &mut Node)| {
             node.unanswered = node.unanswered.saturating_add(1);
             *id
@@ -199,7 +267,7 @@ impl Nodes {
     /// `home` if it is responsive, or else the nearest connected node; `avoid` only if there is no other. The node that connected first
     /// counts as the nearest until it is measured.
     pub fn closest(&self, home: Option<NodeId>, avoid: Option<NodeId>) -> Option<NodeId> {
-        let connected = || self.known.iter().filter(|(_, node)| node.connected);
+        let connected = || self.known.iter().filter(|(_, node)| node.is_connected());
         let first = connected().map(|(_, node)| node.connected_at).min()?;
         let distance = |(id, node): &(&NodeId, &Node)| {
             let latency = node.latency.unwrap_or(if node.connected_at == first { 0 } else { u64::MAX });
@@ -217,7 +285,7 @@ impl Nodes {
     /// a while. So there are few such reads however many reads there are in all: they cannot be sent together with the
     /// others.
     pub fn should_measure(&mut self, now: Now, node: NodeId) -> bool {
-        let Some(entry) = self.known.get_mut(&node).filter(|node| node.is_responsive()) else {
+        let Some(entry) = self.known.get_mut(&node).filter(|node| node.is_connected() && !node.is_silent()) else {
             return false;
         };
         let due = entry.explored.is_none_or(|last| now.since(last) >= LATENCY_MAX_AGE);
@@ -229,7 +297,7 @@ impl Nodes {
 
     /// Picks one of `candidates` that is responsive and near; earlier ones are preferred. Nodes whose latency has never been
     /// measured come first, and `avoid` is used only if there is no other. Nodes hardly further away than the nearest
-    /// count as near too, so that a client which asks about many shards spreads the work.
+    /// count as near too, so that a client which asks about many shards spreads the work. Of the near ones, a connected one saves a handshake.
     pub fn nearest(
         &self,
         candidates: &(impl Iterator<Item = NodeId> + Clone),
@@ -242,9 +310,10 @@ impl Nodes {
         let best = responsive().map(|(_, entry)| entry.latency).min();
         let near = |took: Option<u64>| took <= best.flatten().map(|best| best + (best / 2).max(NEAR_MARGIN_US));
         responsive()
-            .find_map(|(node, entry)| near(entry.latency).then_some(node))
+            .find_map(|(node, entry)| (entry.is_connected() && near(entry.latency)).then_some(node))
+            .or_else(|| responsive().find_map(|(node, entry)| near(entry.latency).then_some(node)))
             .or_else(|| candidates.clone().find(|node| self.is_responsive(*node)))
-            .or_else(|| candidates.clone().find(|node| self.is_connected(*node)))
+            .or_else(|| candidates.clone().find(|node| self.is_available(*node)))
     }
 
     /// The cluster's current time. Deadlines are checked against the log's clock, which follows the leaders' wall clocks.

@@ -274,8 +274,8 @@ impl Parts {
         self.pauses.push(until, key);
     }
 
-    /// A node was connected: the parts that wait for that are ready.
-    pub fn connected(&mut self) {
+    /// A dial has ended: the parts that wait for a connection are ready.
+    pub fn wake_waiting_for_connection(&mut self) {
         let waits = |part: &Part| matches!(part.progress, Progress::Pausing { for_connection: true, .. });
         let keys: Vec<Key> = self.slab.iter().filter(|(_, part)| waits(part)).map(|(key, _)| key).collect();
         for key in keys {

@@ -17,7 +17,7 @@ use crate::service::Service;
 use crate::sites::SiteFinder;
 use crate::subscriptions::{LandStream, Subscribers};
 use crate::trace::Wait;
-use client_proto::{ClientProto, Details, Success};
+use client_proto::{ClientProto, Details, IdlePolicy, Success};
 use futures_util::future::{FutureExt, OptionFuture};
 use paxos::NodeId;
 use placement::ShardId;
@@ -182,7 +182,8 @@ impl Client {
         let (mut id, home) = ([0; 16], options.requests.home);
         getrandom::fill(&mut id)?;
         let id = ClientId(u128::from_le_bytes(id));
-        let proto = ClientProto::new(id, getrandom::u64()?, options.requests);
+        let mut proto = ClientProto::new(id, getrandom::u64()?, options.requests);
+        proto.set_idle_policy(IdlePolicy::DEFAULT);
         let dialer = Arc::new(Dialer {
             endpoint: endpoint.with_local_port(local_port),
             hello: Hello {

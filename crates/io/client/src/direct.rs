@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use tokio::sync::oneshot;
 use wire::client::FIRST_INTERNAL_ID;
-use wire::{Answer, AnswerBody};
+use wire::{Answer, AnswerBody, RequestBody};
 
 /// The most requests that wait for an answer.
 const MAX_WAITING: usize = 16_384;
@@ -25,6 +25,8 @@ pub(crate) type Caller = oneshot::Sender<Result<AnswerBody, Unanswered>>;
 #[derive(Debug, Default)]
 pub(crate) struct DirectRequests {
     waiting: BTreeMap<u64, (usize, Caller)>,
+    /// The requests that wait until their idle node is connected again, by link.
+    held: BTreeMap<usize, Vec<(RequestBody, Caller)>>,
     sent: u32,
 }
 
@@ -52,5 +54,24 @@ impl DirectRequests {
 
     pub fn disconnected(&mut self, link: usize) {
         self.waiting.retain(|_, (of, _)| *of != link);
+        self.held.remove(&link);
+    }
+
+    /// Keeps a request until its node has welcomed the client, unless too many wait for that.
+    pub fn hold(&mut self, link: usize, body: RequestBody, caller: Caller) {
+        let held = self.held.entry(link).or_default();
+        if held.len() < MAX_WAITING {
+            held.push((body, caller));
+        }
+    }
+
+    /// Takes the held requests whose callers still wait.
+    pub fn release(&mut self, link: usize) -> impl Iterator<Item = (RequestBody, Caller)> + use<> {
+        self.held.remove(&link).into_iter().flatten().filter(|(_, caller)| !caller.is_closed())
+    }
+
+    /// Whether a caller waits for an answer over `link`.
+    pub fn is_waiting(&self, link: usize) -> bool {
+        self.waiting.values().any(|(of, caller)| *of == link && !caller.is_closed())
     }
 }

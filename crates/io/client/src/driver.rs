@@ -4,8 +4,11 @@
 //! frame per node. So frames grow with the load by themselves. The only place where the task waits for work is one
 //! `select!`. All queues are bounded: while the protocol is full, callers wait in theirs.
 
+mod frames;
+mod link_tasks;
+
 use crate::batched_calls::BatchedCalls;
-use crate::connection::{self, Dialer, LinkEvent};
+use crate::connection::{Dialer, LinkEvent};
 use crate::direct::{Caller, DirectRequests, Unanswered};
 use crate::error::{ConnectError, Error, Tried, WhyNot};
 use crate::pipeline::{Batch, Completion, PipelineQueue};
@@ -13,10 +16,10 @@ use crate::profile::NodeEntry;
 use crate::shared_reads::{self, Flight, SharedRead, SharedReads};
 use crate::stopwatch::Stopwatch;
 use crate::subscriptions::Subscribers;
-use bytes::Bytes;
 use client_proto::{
     ClientProto, ClusterUpdates, Details, Failure, Given, Now, OpId, Read, SlaCounts, StartError, Success,
 };
+use link_tasks::LinkTasks;
 use paxos::NodeId;
 use placement::ShardId;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -25,40 +28,17 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 use std::time::{Duration, SystemTime};
 use tokio::sync::{mpsc, oneshot, watch};
-use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, sleep_until, timeout};
-use transport::{ClientSendError, ClientSender};
-use wire::codec::{MAX_REQUEST_FRAME, encode_into};
-use wire::stream::Topic;
-use wire::{
-    Answer, AnswerBody, Change, DirectoryAsk, Envelope, Level, Refusal, Request, RequestBody, RequestNo, Session, Sla,
-    UpgradeOrder,
-};
+use transport::ClientSender;
+use wire::{Change, DirectoryAsk, Envelope, Level, Request, RequestBody, RequestNo, Session, Sla, UpgradeOrder};
 use world::{Bucket, Millis, PlayerName, RuleBook};
 
 /// The most entries taken from a queue in one round.
 const MAX_PER_ROUND: usize = 1_024;
 /// A yield costs a system call, and a client with fewer operations has little to batch.
 const MIN_OPERATIONS_TO_YIELD: usize = 8;
-/// The most requests in one frame, if they are small enough.
-const REQUESTS_PER_FRAME: usize = 2_048;
-/// The largest size of a request in bytes; a query for many fields takes nine for each.
-const REQUEST_BYTES: usize = 256 + 9 * wire::client::MAX_FIELDS;
 /// The most nodes that a client connects to.
 const MAX_NODES: usize = 1_000;
-const _: () = assert!(REQUEST_BYTES <= MAX_REQUEST_FRAME, "the largest request fits");
-
-fn has_documents(request: &Request) -> bool {
-    matches!(&request.body, RequestBody::Write { envelope, .. } if envelope.payload_bytes() > 0)
-}
-
-/// Whether the request may share the packet of the next batch: it changes subscriptions, and no viewer waits for their first update.
-fn can_wait(request: &Request) -> bool {
-    let RequestBody::Stream(ask) = &request.body else { return false };
-    ask.heartbeat.is_none()
-        && !ask.topics.is_empty()
-        && !ask.topics.iter().any(|it| matches!(it, (Topic::Tiles(_), Some(_))))
-}
 
 /// A call from a [`Client`](crate::Client).
 #[derive(Debug)]
@@ -161,8 +141,7 @@ pub(crate) struct Driver {
     /// The nodes, by link.
     nodes: Vec<NodeEntry>,
     link_of: BTreeMap<NodeId, usize>,
-    /// The tasks that maintain the connections, by link.
-    tasks: Vec<AbortHandle>,
+    tasks: LinkTasks,
     /// The connections, by link.
     senders: Vec<Option<ClientSender>>,
     /// The requests to be sent, by link.
@@ -187,10 +166,6 @@ pub(crate) struct Driver {
     closing: Vec<oneshot::Sender<()>>,
     /// Set when no more calls will come.
     draining: bool,
-    links: JoinSet<()>,
-    /// For the links to nodes that this client learns of later.
-    dialer: Arc<Dialer>,
-    event_sender: mpsc::Sender<LinkEvent>,
 }
 
 impl Driver {
@@ -203,11 +178,10 @@ impl Driver {
     ) -> Self {
         let count = nodes.len();
         let stopwatch = Stopwatch::start();
-        let mut links = JoinSet::new();
-        let maintain = |(link, node): (usize, &NodeEntry)| {
-            connection::maintain(link, node.clone(), dialer.clone(), event_sender.clone())
-        };
-        let tasks = nodes.iter().enumerate().map(|node| links.spawn(maintain(node))).collect();
+        let mut tasks = LinkTasks::new(dialer, event_sender);
+        for (link, node) in nodes.iter().enumerate() {
+            tasks.start(link, node);
+        }
         Self {
             proto,
             link_of: nodes.iter().enumerate().map(|(link, node)| (node.id, link)).collect(),
@@ -231,9 +205,6 @@ impl Driver {
             shared: None,
             closing: Vec::new(),
             draining: false,
-            links,
-            dialer,
-            event_sender,
         }
     }
 
@@ -348,6 +319,7 @@ impl Driver {
             self.subscribers.set_epoch(self.stopwatch.origin().into_std());
             self.subscribers.exchange(now, &mut self.proto);
             self.send(now);
+            self.adjust_connections(now);
             self.finish();
         }
         self.shut_down().await;
@@ -376,6 +348,9 @@ impl Driver {
                 self.forget_nodes(now, &welcome.removed);
                 self.update_time(now);
                 self.update_rules(welcome.rules);
+                for (body, caller) in self.direct.release(link) {
+                    self.send_direct(now, node, body, caller);
+                }
             }
             LinkEvent::Answers { link, mut answers } => {
                 self.direct.take_answers(&mut answers);
@@ -401,6 +376,8 @@ impl Driver {
                     self.refusal = Some(reason.clone());
                 }
                 self.disconnect(now, link);
+                // The connection may have broken just before it was closed as idle.
+                self.tasks.start(link, &self.nodes[link]);
                 if self.refusal.is_some() && self.senders.iter().all(Option::is_none) {
                     self.subscribers.dismiss_followers();
                 }
@@ -411,10 +388,27 @@ impl Driver {
 
     /// Takes the connection, if there is one. The protocol repeats its requests on another.
     fn disconnect(&mut self, now: Now, link: usize) -> Option<ClientSender> {
-        let sender = self.senders[link].take()?;
         self.outgoing[link].clear();
         self.proto.handle_disconnected(now, self.nodes[link].id);
-        Some(sender)
+        self.senders[link].take()
+    }
+
+    /// Closes the idle connections, and dials the idle nodes that are needed again.
+    fn adjust_connections(&mut self, now: Now) {
+        while let Some(node) = self.proto.poll_idle() {
+            let link = self.link_of[&node];
+            if !self.direct.is_waiting(link)
+                && let Some(sender) = self.senders[link].take()
+            {
+                self.tasks.stop(link);
+                sender.close("the connection is idle");
+                self.proto.handle_closed(now, node);
+            }
+        }
+        while let Some(node) = self.proto.poll_dial() {
+            let link = self.link_of[&node];
+            self.tasks.start(link, &self.nodes[link]);
+        }
     }
 
     /// Without a connection, any node of the cluster will do: it may have taken the address of one that has left.
@@ -432,7 +426,7 @@ impl Driver {
     fn learn_nodes(&mut self, reported: impl IntoIterator<Item = (NodeId, String)>) {
         for (id, quic) in reported {
             if let Ok(at) = quic.parse() {
-                self.dialer.found.send_if_modified(|found| found.insert(id, at) != Some(at));
+                self.tasks.dialer().found.send_if_modified(|found| found.insert(id, at) != Some(at));
             }
             if self.link_of.contains_key(&id) || self.nodes.len() >= MAX_NODES {
                 continue;
@@ -441,9 +435,7 @@ impl Driver {
             if let Some(shared) = &self.shared {
                 shared.nodes.write().unwrap_or_else(PoisonError::into_inner).push(node.clone());
             }
-            let task =
-                connection::maintain(self.nodes.len(), node.clone(), self.dialer.clone(), self.event_sender.clone());
-            self.tasks.push(self.links.spawn(task));
+            self.tasks.start(self.nodes.len(), &node);
             self.senders.push(None);
             self.outgoing.push(Vec::new());
             self.link_of.insert(id, self.nodes.len());
@@ -459,10 +451,10 @@ impl Driver {
         shared.connection_errors.lock().unwrap_or_else(PoisonError::into_inner).retain(|node, _| belongs(node));
         for link in 0..self.nodes.len() {
             let node = self.nodes[link].id;
-            if belongs(&node) || self.tasks[link].is_finished() {
+            if belongs(&node) || !self.tasks.retire(link) {
                 continue;
             }
-            self.tasks[link].abort();
+            self.direct.disconnected(link);
             if let Some(sender) = self.disconnect(now, link) {
                 sender.close("this node was removed from the cluster");
             }
@@ -535,7 +527,7 @@ impl Driver {
                 let max_wait = if has_sla { Duration::ZERO } else { shared_reads::MAX_WAIT };
                 self.shared_reads.join(now, *shared, caller, max_wait);
             }
-            Call::Direct(node, body, caller) => self.send_direct(node, *body, caller),
+            Call::Direct(node, body, caller) => self.send_direct(now, node, *body, caller),
             Call::Batched(call) => {
                 // A gateway sends its direct requests to one node at a time, and not through the client for commands.
                 let links = if matches!(*call, Call::Direct(..)) { 1 } else { self.senders.iter().flatten().count() };
@@ -552,9 +544,11 @@ impl Driver {
         }
     }
 
-    fn send_direct(&mut self, node: NodeId, body: RequestBody, caller: Caller) {
-        let Some(link) = self.link_of.get(&node).copied().filter(|link| self.senders[*link].is_some()) else { return };
-        if self.proto.level_of(node) < body.since() {
+    fn send_direct(&mut self, now: Now, node: NodeId, body: RequestBody, caller: Caller) {
+        let Some(link) = self.link_of.get(&node).copied().filter(|_| self.proto.demand(now, node)) else { return };
+        if self.senders[link].is_none() {
+            self.direct.hold(link, body, caller);
+        } else if self.proto.level_of(node) < body.since() {
             // The caller may have timed out.
             let _ = caller.send(Err(Unanswered::TooOld));
         } else if let Some(id) = self.direct.begin(link, caller) {
@@ -647,97 +641,12 @@ impl Driver {
         }
     }
 
-    fn send(&mut self, now: Now) {
-        loop {
-            let mut any = false;
-            while let Some((node, request)) = self.proto.poll_transmit() {
-                any = true;
-                let link = *self.link_of.get(&node).expect("only the profile's nodes are ever welcomed");
-                self.enqueue(link, request);
-                if self.outgoing[link].len() == REQUESTS_PER_FRAME {
-                    self.send_frame(now, link);
-                }
-            }
-
-            let mut unsent = take(&mut self.unsent);
-            unsent.retain(|&link| {
-                if self.batched.deadline().is_none() || !self.outgoing[link].iter().all(can_wait) {
-                    self.send_frame(now, link);
-                }
-                !self.outgoing[link].is_empty()
-            });
-            self.unsent = unsent;
-
-            // If a connection turned out to be gone, its requests are ready to be sent again.
-            if !any {
-                return;
-            }
-        }
-    }
-
-    fn send_frame(&mut self, now: Now, link: usize) {
-        if self.outgoing[link].is_empty() {
-            return;
-        }
-        let mut requests = std::mem::take(&mut self.outgoing[link]);
-        let sent = self.send_requests(now, link, &requests);
-        requests.clear();
-        self.outgoing[link] = requests;
-        if let Err(error) = sent {
-            // The node does not read, or is gone; trying a new connection will show which.
-            if let Some(sender) = self.senders[link].take() {
-                sender.close(&error.to_string());
-            }
-            self.proto.handle_disconnected(now, self.nodes[link].id);
-        }
-    }
-
-    /// Sends the requests in one frame, or in several if one would be too long. A request that fits into none is refused here, because
-    /// the node would close the connection on all others.
-    fn send_requests(&mut self, now: Now, link: usize, requests: &[Request]) -> Result<(), ClientSendError> {
-        encode_into(requests, &mut self.buffer);
-        if self.buffer.len() > MAX_REQUEST_FRAME {
-            if let [request] = requests {
-                let reason =
-                    format!("the request has {} bytes: at most {MAX_REQUEST_FRAME} are allowed", self.buffer.len());
-                self.refuse(now, link, request, Refusal::Invalid { reason });
-                return Ok(());
-            }
-
-            let (some, others) = requests.split_at(requests.len() / 2);
-            self.send_requests(now, link, some)?;
-            return self.send_requests(now, link, others);
-        }
-
-        let sender = self.senders[link].as_ref().ok_or(ClientSendError::Closed)?;
-        let sent = sender.send(Bytes::copy_from_slice(&self.buffer));
-        if !matches!(sent, Err(ClientSendError::QueueFull)) || !requests.iter().any(has_documents) {
-            return sent;
-        }
-
-        // A burst of documents fills the queue although the node reads. They wait, and the connection goes on serving the rest.
-        for request in requests {
-            if has_documents(request) {
-                self.refuse(now, link, request, Refusal::Overloaded { retry_after_ms: 100 });
-            } else {
-                self.send_requests(now, link, std::slice::from_ref(request))?;
-            }
-        }
-        Ok(())
-    }
-
-    /// Answers a request that was not sent, as its node would.
-    fn refuse(&mut self, now: Now, link: usize, request: &Request, refusal: Refusal) {
-        let answer = Answer::new(request.id, AnswerBody::Refused(refusal));
-        self.handle_event(now, LinkEvent::Answers { link, answers: vec![answer] });
-    }
-
     async fn shut_down(mut self) {
         const GRACE: Duration = Duration::from_secs(1);
         self.subscribers.dismiss_followers();
         // The links hold the receiving halves of the connections.
         self.events.close();
-        self.links.abort_all();
+        self.tasks.abort_all();
         let late = std::iter::from_fn(|| self.events.try_recv().ok()).filter_map(|events| match events {
             LinkEvent::Up { sender, .. } => Some(sender),
             LinkEvent::Answers { .. } | LinkEvent::Down { .. } => None,
@@ -748,7 +657,7 @@ impl Driver {
                 // Every operation was answered or given up, so nothing else needs to be delivered.
                 sender.close_now("the client has finished").await;
             }
-            while self.links.join_next().await.is_some() {}
+            self.tasks.join_all().await;
         };
         // A node that has not received the close by then will notice by its time-out.
         let _ = timeout(GRACE, close_all).await;

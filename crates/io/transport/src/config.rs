@@ -98,7 +98,7 @@ pub struct Tuning {
     pub client_stall: Duration,
     /// How often a silent connection to a peer checks whether the other side is still there; must be well below `peer_idle`.
     pub keep_alive: Duration,
-    /// The same for a client and `client_idle`. Every gateway has several clients, each connected to every node, and most are silent.
+    /// The same for a client and `client_idle`. It is longer, because gateways have several clients, and most are silent.
     pub client_keep_alive: Duration,
     /// A name look-up that takes longer is given up. The resolver waits 5 s for each name server that does not answer, and has up to three.
     pub look_up: Duration,

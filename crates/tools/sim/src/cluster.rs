@@ -217,6 +217,7 @@ impl Cluster {
             .map(|number| {
                 let clock = clock(&mut random);
                 Player::new(number, plan.nodes, clock, plan.workload.options.clone(), &mut random)
+                    .with_idle_policy(plan.workload.idle_policy)
             })
             .collect();
         let pools = FieldPool::of(&map);

@@ -15,7 +15,7 @@ use crate::releases::Releases;
 use crate::sabotage::Sabotage;
 use crate::test_world::{self, SEED};
 use archive::Schedule;
-use client_proto::Options;
+use client_proto::{IdlePolicy, Options};
 use host::Workers;
 use paxos::NodeId;
 use placement::splits::SplitLimits;
@@ -150,6 +150,8 @@ pub struct WorkloadPlan {
     pub watchers: usize,
     /// The clients' options.
     pub options: Options,
+    /// When the clients close idle connections, if ever.
+    pub idle_policy: Option<IdlePolicy>,
 }
 
 /// What the run uses beyond farming and trading.
@@ -355,6 +357,7 @@ impl Plan {
                 min_commands: 0,
                 watchers: 0,
                 options: Options { request_timeout: Duration::from_secs(5), ..Options::default() },
+                idle_policy: None,
             },
             features: Features::default(),
             limits: RunLimits { min_duration: Time::ZERO, recovery_timeout: 15 * SECOND, max_events: 3_000_000 },

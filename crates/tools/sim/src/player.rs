@@ -7,7 +7,7 @@ use crate::network::index;
 use crate::oracle::Invocation;
 use crate::random::Random;
 use actions::{AccessChange, Action, ActionRequest, Actor, KeyedCommand, OwnAction};
-use client_proto::{ClientProto, Details, Failure, Now, OpId, Options, Read, Success, WelcomeError};
+use client_proto::{ClientProto, Details, Failure, IdlePolicy, Now, OpId, Options, Read, Success, WelcomeError};
 use paxos::NodeId;
 use shard::ConnId;
 use std::collections::{BTreeMap, BTreeSet};
@@ -185,6 +185,27 @@ impl Player {
             for_sale: None,
             tampering: Vec::new(),
         }
+    }
+
+    /// Lets the client close idle connections, if there is a policy.
+    #[must_use]
+    pub fn with_idle_policy(mut self, policy: Option<IdlePolicy>) -> Self {
+        if let Some(policy) = policy {
+            self.proto.set_idle_policy(policy);
+        }
+        self
+    }
+
+    /// Closes the next idle connection, and returns it.
+    pub fn close_idle(&mut self, time: Time) -> Option<ConnId> {
+        let node = self.proto.poll_idle()?;
+        self.proto.handle_closed(self.now(time), node);
+        self.conns[index(node)].take()
+    }
+
+    /// The next idle node that the client needs again.
+    pub fn poll_dial(&mut self) -> Option<NodeId> {
+        self.proto.poll_dial()
     }
 
     /// The player's name.

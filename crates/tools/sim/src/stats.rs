@@ -317,6 +317,7 @@ counters! {
     settled_players = "players concerned",
     /// Client connections that broke.
     broken = "connections broken",
+    dials = "dials on demand",
 }
 
 impl fmt::Display for Stats {

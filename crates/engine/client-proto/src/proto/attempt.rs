@@ -24,8 +24,9 @@ impl ClientProto {
     pub fn poll_transmit(&mut self) -> Option<(NodeId, Request)> {
         while let Some(key) = self.parts.next_ready() {
             let hint = self.parts.get_mut(key).and_then(|part| part.retries.take_hint());
-            let hint = hint.filter(|node| self.nodes.is_connected(*node));
+            let hint = hint.filter(|node| self.nodes.is_available(*node));
             match hint.or_else(|| self.choose(key)) {
+                Some(node) if !self.dials.connect(self.now, node, &mut self.nodes) => self.await_dial(key, node),
                 Some(node) if !self.is_understood(key, node) => {}
                 Some(node) if self.batch(key, node) => {}
                 Some(node) => return Some((node, self.send(key, node))),
@@ -49,13 +50,14 @@ impl ClientProto {
         false
     }
 
-    /// When [`ClientProto::handle_timeout`] must be called next; `None` while nothing is under way.
+    /// When [`ClientProto::handle_timeout`] must be called next; `None` while nothing is under way, and no connection may idle.
     pub fn next_timeout(&mut self) -> Option<Now> {
         [
             self.parts.next_timeout(),
             self.operations.next_timeout(),
             self.slas.next_timeout(),
             self.next_probe(),
+            self.dials.next_timeout(),
             self.subscriptions.next_timeout(),
         ]
         .into_iter()
@@ -80,6 +82,7 @@ impl ClientProto {
         while let Some(attempt) = self.parts.next_timed_out(self.now) {
             self.attempt_timed_out(attempt);
         }
+        self.run_dial_timers();
         self.parts.end_pauses(self.now);
         self.probe();
         self.with_subscriptions(Subscriptions::handle_timeout);
@@ -126,7 +129,7 @@ impl ClientProto {
     }
 
     /// Handles the case that no node which could answer is connected.
-    fn no_node_connected(&mut self, key: Key) {
+    pub(super) fn no_node_connected(&mut self, key: Key) {
         let part = self.parts.get_mut(key).expect("the caller has seen it");
         part.retries.note(Reason::NotConnected);
         if part.is_report() {
@@ -238,7 +241,7 @@ impl ClientProto {
         if let Some(only) = part.only {
             // A player waits for the holdings, which the shards can also report one by one.
             let skips_silent = matches!(part.body, Body::Holdings(_)) && !self.nodes.is_responsive(only);
-            return Some(only).filter(|node| self.nodes.is_connected(*node) && !skips_silent);
+            return Some(only).filter(|node| self.nodes.is_available(*node) && !skips_silent);
         }
         if part.is_leaderless() {
             return self.nodes.closest(self.options.home, part.retries.avoid);
@@ -283,7 +286,7 @@ impl ClientProto {
         let last = part.retries.avoid.and_then(|avoid| row.voters.iter().position(|voter| *voter == avoid));
         let from = last.map_or(0, |last| last + 1);
         let round = || row.voters.iter().cycle().skip(from).take(row.voters.len()).copied();
-        round().find(usable).or_else(|| round().find(|node| self.nodes.is_connected(*node)))
+        round().find(usable).or_else(|| round().find(|node| self.nodes.is_available(*node)))
     }
 
     /// The slot up to which the answer to a query at `level` must have applied.

@@ -9,6 +9,7 @@
 //! | `answer` | what a node's answer means |
 //! | `batching` | batched single-field reads |
 //! | `forwarding` | requests that go through another node, because the leader is out of reach |
+//! | `dialling` | closes idle connections, and dials on demand |
 //! | `delays` | where a slow operation spent its time |
 //! | `sla` | reads under an SLA |
 //! | `subscribing` | subscriptions |
@@ -19,6 +20,7 @@ mod answer;
 mod attempt;
 mod batching;
 mod delays;
+mod dialling;
 mod forwarding;
 mod probing;
 mod shard_lookup;
@@ -27,7 +29,7 @@ mod subscribing;
 
 use crate::api::{Failure, Given, OpId, Read, Reason, StartError, Success};
 use crate::details::Details;
-use crate::nodes::{Nodes, WelcomeError};
+use crate::nodes::{Link, Nodes, WelcomeError};
 use crate::operations::{OpParts, Operations};
 use crate::options::Options;
 use crate::packed_fields::PackedFields;
@@ -39,6 +41,8 @@ use crate::scatter_gather::{self, Gather, Split};
 use crate::slab::Key;
 use crate::subscriptions::Subscriptions;
 use crate::timers::Now;
+use dialling::Dials;
+pub use dialling::IdlePolicy;
 use paxos::NodeId;
 use placement::{Layout, ShardId, directory};
 use probing::Probes;
@@ -74,6 +78,7 @@ pub struct ClientProto {
     batches: ReadBatches,
     retry_budget: RetryBudget,
     probes: Probes,
+    dials: Dials,
     lookups: Lookups,
     slas: SlaReads,
     subscriptions: Subscriptions,
@@ -100,6 +105,7 @@ impl ClientProto {
             session: Session::default(),
             batches: ReadBatches::default(),
             probes: Probes::default(),
+            dials: Dials::new(rng_seed),
             lookups: Lookups::default(),
             slas: SlaReads::new(),
             subscriptions: Subscriptions::default(),
@@ -130,25 +136,34 @@ impl ClientProto {
         if ranges_changed || is_newer {
             self.rescatter();
         }
+        let was_on_demand = matches!(self.nodes.link(node), Link::Dialling(_));
         if self.nodes.is_connected(node) {
             // If there was an older connection whose loss has not been reported, everything on it is lost.
             self.fail_over(node);
+        } else if welcome.reads < self.nodes.reads(node) {
+            // The node was downgraded while it was idle, and may not serve the stream that waits for it.
+            self.subscriptions.end_stream(self.now, node);
         }
         self.nodes.welcomed(self.now, node, welcome.time, welcome.reads);
-        self.parts.connected();
+        self.parts.wake_waiting_for_connection();
         self.subscriptions.retry_soon(self.now);
-        if self.nodes.is_any_silent() {
+        self.schedule_sweep();
+        if !was_on_demand && self.nodes.is_any_silent() {
             self.schedule_early_retries();
         }
         Ok(())
     }
 
-    /// Notes that the connection to `node` is gone, and with it every answer still expected over it.
+    /// Notes that the connection to `node` is gone, and with it every answer still expected over it, or that a dial on demand has failed.
     pub fn handle_disconnected(&mut self, now: Now, node: NodeId) {
         self.advance_clock(now);
+        if matches!(self.nodes.link(node), Link::Dialling(_)) {
+            self.parts.wake_waiting_for_connection();
+        }
         self.nodes.disconnected(self.now, node);
         self.routes.forget_leader(node);
         self.fail_over(node);
+        self.dial_replacements();
     }
 
     /// Starts a write, and fills in its ticket if it has one.

@@ -47,6 +47,7 @@ impl ClientProto {
         // Heartbeats alone take up to three rounds to notice an outage, and so miss a link that flaps.
         if was_responsive && !self.nodes.is_responsive(node) {
             self.subscriptions.avoid(self.now, node);
+            self.dial_replacements();
         }
 
         if self.probes.due.is_none() && self.nodes.is_any_silent() {

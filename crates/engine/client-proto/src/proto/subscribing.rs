@@ -38,7 +38,8 @@ impl ClientProto {
     }
 
     pub(super) fn send_ask(&mut self) -> Option<(NodeId, Request)> {
-        let (node, ask) = self.subscriptions.poll_ask(self.now)?;
+        let (node, ask) =
+            self.subscriptions.poll_ask(self.now, |node| self.dials.connect(self.now, node, &mut self.nodes))?;
         Some((node, Request::new(NO_PART, RequestBody::Stream(Box::new(ask)))))
     }
 

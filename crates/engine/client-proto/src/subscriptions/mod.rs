@@ -124,10 +124,18 @@ impl Subscriptions {
         self.lookups.pop_first()
     }
 
-    pub fn poll_ask(&mut self, now: Now) -> Option<(NodeId, StreamAsk)> {
+    pub fn has_stream(&self, node: NodeId) -> bool {
+        self.streams.contains_key(&node)
+    }
+
+    /// The next ask. `connect` says whether a node is connected, and dials it otherwise.
+    pub fn poll_ask(&mut self, now: Now, mut connect: impl FnMut(NodeId) -> bool) -> Option<(NodeId, StreamAsk)> {
         let has_consumed = self.notices.is_empty();
         self.next_ask = None;
         for (node, stream) in &mut self.streams {
+            if !stream.has_asked() && !connect(*node) {
+                continue;
+            }
             if let Some(ask) = stream.poll_ask(now, has_consumed) {
                 return Some((*node, ask));
             }

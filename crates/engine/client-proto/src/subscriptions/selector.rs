@@ -97,8 +97,8 @@ impl Selector {
     pub fn select(&self, row: &Row, current: Option<NodeId>, cluster: Cluster<'_>) -> Result<NodeId, NoReplica> {
         let Cluster { nodes, home, .. } = cluster;
         // The first voter is usually the leader, which learns of a change first.
-        let connected = row.voters.iter().chain(&row.standbys).copied().filter(|node| nodes.is_connected(*node));
-        let capable = connected.clone().filter(|node| nodes.reads(*node) >= FeatureLevel::FOURTH);
+        let available = row.voters.iter().chain(&row.standbys).copied().filter(|node| nodes.is_available(*node));
+        let capable = available.clone().filter(|node| nodes.reads(*node) >= FeatureLevel::FOURTH);
         let failed = |node| self.last_failure(node, row.shard);
         let sound = capable.clone().filter(|node| failed(*node).is_none());
 
@@ -112,7 +112,7 @@ impl Selector {
             return Ok(sound.clone().find(may_stay).unwrap_or(nearest));
         }
 
-        let why = if connected.count() > 0 { NoReplica::Unsupported } else { NoReplica::Disconnected };
+        let why = if available.count() > 0 { NoReplica::Unsupported } else { NoReplica::Disconnected };
         capable.min_by_key(|node| (Some(*node) != current, failed(*node))).ok_or(why)
     }
 }

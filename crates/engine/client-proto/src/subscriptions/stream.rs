@@ -56,6 +56,10 @@ impl Stream {
         self.topics.iter().copied()
     }
 
+    pub fn has_asked(&self) -> bool {
+        self.asks > 0
+    }
+
     pub fn is_unused(&self) -> bool {
         self.topics.is_empty() && self.unsent.is_empty()
     }

@@ -1,6 +1,8 @@
 //! The test harness: a client with virtual time, and scripted nodes.
 
-use client_proto::{ClientProto, Details, Failure, Given, Now, OpId, Options, Read, StartError, Success, WelcomeError};
+use client_proto::{
+    ClientProto, Details, Failure, Given, IdlePolicy, Now, OpId, Options, Read, StartError, Success, WelcomeError,
+};
 use paxos::{NodeId, Slot};
 use placement::{ShardId, ShardMap};
 use std::sync::LazyLock;
@@ -60,6 +62,34 @@ impl Play {
     pub fn unconnected(shards: u32, options: Options) -> Self {
         let map = ShardMap::initial(shards, &[N1, N2, N3], 3).unwrap();
         Self { proto: ClientProto::new(ClientId(9), 1, options), now: Now(0), map }
+    }
+
+    /// Six connected nodes, of which the first three have the only shard. The client's home is the last.
+    pub fn with_six_nodes() -> Self {
+        let mut play = Self::unconnected(1, Options { home: Some(NodeId(6)), ..Options::default() });
+        play.proto.set_idle_policy(IdlePolicy::DEFAULT);
+        for node in (1..=6).map(NodeId) {
+            play.welcome(node);
+            // The client prefers to keep a near node, which is then one without the shard.
+            play.proto.note_round_trip(node, Duration::from_millis(if node.0 <= 3 { 20 } else { 1 }));
+        }
+        play
+    }
+
+    /// Closes the connections that the client finds idle, and returns their nodes in order.
+    pub fn close_idle(&mut self) -> Vec<NodeId> {
+        let mut closed = Vec::new();
+        while let Some(node) = self.proto.poll_idle() {
+            self.proto.handle_closed(self.now, node);
+            closed.push(node);
+        }
+        closed.sort_unstable();
+        closed
+    }
+
+    /// The nodes that the client wants dialled.
+    pub fn dials(&mut self) -> Vec<NodeId> {
+        std::iter::from_fn(|| self.proto.poll_dial()).collect()
     }
 
     fn connected(mut self) -> Self {

@@ -5,6 +5,7 @@ mod batches;
 mod bounds;
 mod cheers;
 mod commands;
+mod dialling;
 mod forwarding;
 mod harness;
 mod moved;

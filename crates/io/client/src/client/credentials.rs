@@ -77,11 +77,12 @@ impl Client {
 
     async fn adopt_token(&self, ask: TokenAsk) -> Result<Issued, Error> {
         let issued = self.ask_token(ask).await?;
-        let welcomes = self.inner.dialer.upgrade().map(|dialer| dialer.welcomes.subscribe());
+        // Each link that is not idle watches the token.
+        let links = self.inner.dialer.upgrade().map(|it| (it.welcomes.subscribe(), it.token.receiver_count()));
         self.set_token(&issued.token.parse().map_err(|_| mismatched_answer())?);
         // After a sign-out, the nodes refuse requests on the connections that have greeted with the old token.
-        if let Some(mut welcomes) = welcomes {
-            let all = *welcomes.borrow() + self.known_nodes().len() as u64;
+        if let Some((mut welcomes, links)) = links {
+            let all = *welcomes.borrow() + links as u64;
             let _ = timeout(REGREETING_TIMEOUT, welcomes.wait_for(|count| *count >= all)).await;
         }
         Ok(issued)

@@ -164,6 +164,10 @@ impl Cluster {
     /// Sends a client's pending requests, collects its results, and sets its timer.
     pub(super) fn flush(&mut self, number: PlayerNo) {
         self.take_notices(number);
+        while let Some(conn) = self.players[number].close_idle(self.now) {
+            self.connections.close(conn);
+        }
+
         let mut outgoing: BTreeMap<NodeId, Vec<Request>> = BTreeMap::new();
         loop {
             self.players[number].take_requests(&mut outgoing);
@@ -183,6 +187,10 @@ impl Cluster {
             self.stats.batched_reads += requests.iter().filter(together).count() as u64;
             self.plan.sabotage.alter_requests(&mut requests);
             self.send_requests(number, node, requests);
+        }
+        while let Some(node) = self.players[number].poll_dial() {
+            self.stats.dials += 1;
+            self.connect(number, node);
         }
         if let Some(at) = self.players[number].schedule_wake(self.now) {
             self.queue.schedule(at, Event::Wake(number));

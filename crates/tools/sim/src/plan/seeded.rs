@@ -124,6 +124,8 @@ impl Plan {
         plan.workload.options.look_timeout = Duration::from_millis(*random.pick(&[20, 100, 100, 1_000]));
         plan.workload.watchers = random.index(3);
         // These too are derived from the seed, so that the other seeds keep their runs.
+        plan.workload.idle_policy = (seed % 23 < 6)
+            .then_some(client_proto::IdlePolicy { timeout: Duration::from_millis(400), small_cluster: 2 });
         plan.features.cheers = matches!(seed % 7, 0 | 6);
         plan.features.actions = matches!(seed % 13, 0 | 4 | 8);
         plan.features.later_verbs = seed % 17 < 4;
