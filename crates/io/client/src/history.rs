@@ -140,16 +140,24 @@ impl History {
         Ok(news)
     }
 
-    /// Asks one node after the other, until one has the service.
+    /// Asks one node after the other, until one has the service. The service calls every node, so in a large cluster two nodes without it
+    /// settle the matter. Gateways poll for news, and would otherwise stay connected to all nodes of a cluster that has no service.
     async fn call(&self, query: HistoryQuery) -> Result<HistoryReply, Error> {
         let call = HistoryCall { query, audience: self.audience, sync: self.sync };
         let preferred = *self.preferred.lock().unwrap_or_else(PoisonError::into_inner);
         let mut nodes: Vec<NodeId> = self.client.known_nodes().iter().map(|node| node.id).collect();
-        nodes.sort_by_key(|node| Some(*node) != preferred);
+        // Gateways that prefer different nodes also fall back on different ones.
+        let first = nodes.iter().position(|node| Some(*node) == preferred).unwrap_or(0);
+        nodes.rotate_left(first);
+        let is_large = nodes.len() > client_proto::IdlePolicy::DEFAULT.small_cluster;
+
         let mut error = Error::Unreachable { reason: "the profile names none".to_owned() };
         for node in nodes {
             match self.ask(node, call.clone()).await {
                 Err(Error::Unreachable { .. }) if matches!(error, Error::History(_)) => {}
+                Err(Error::History(HistoryFailure::NoService)) if is_large && matches!(error, Error::History(_)) => {
+                    break;
+                }
                 Err(failed @ (Error::Unreachable { .. } | Error::History(HistoryFailure::NoService))) => {
                     error = failed;
                 }

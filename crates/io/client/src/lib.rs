@@ -48,7 +48,7 @@ pub use client_proto::{
     Applied, Given, Options as RequestOptions, PackedFields, Read, Reason, SlaCounts, SlaResult, Success,
 };
 #[doc(hidden)]
-pub use client_proto::{ChunkUpdate, Delay, Freshness, Notice, Now, TilesUpdate};
+pub use client_proto::{ChunkUpdate, Delay, Freshness, IdlePolicy, Notice, Now, TilesUpdate};
 #[doc(hidden)]
 pub use client_proto::{Cluster, Failure};
 pub use client_proto::{ShardStatus, Shards};

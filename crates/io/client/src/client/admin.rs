@@ -72,6 +72,12 @@ impl Client {
         Ok(nodes)
     }
 
+    /// The report of one node about itself, if it answers.
+    #[doc(hidden)]
+    pub async fn node_report(&self, node: NodeId) -> Option<wire::NodeReport> {
+        if let Ok(Success::Node(report)) = self.ask(Operation::Node(node)).await { Some(*report) } else { None }
+    }
+
     /// Every shard, as put together from the nodes' reports about their replicas.
     pub async fn shards(&self) -> Result<Shards, Error> {
         let answers = self.ask_all(Operation::Shards).await?;

@@ -4,16 +4,18 @@ use crate::cluster::areas::{Area, Candidate};
 use crate::cluster::link::Link;
 use crate::config::Settings;
 use crate::protocol::messages::OtherNode;
-use client::{Client, NodeState, NodeStatus};
+use client::Client;
+use futures_util::future::join_all;
 use paxos::NodeId;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
+use wire::NodeReport;
 use wire::gateways::{GatewayReport, GatewayState, HEARTBEAT_INTERVAL};
 
-/// How often the nodes are asked for their addresses.
+/// How often nodes are asked for their addresses.
 const NODES_INTERVAL: Duration = Duration::from_mins(1);
 /// The most gateways that a client is told of this region's first tier, and of each other, so that a welcome does not grow with the nodes.
 const OWN_SAMPLE: usize = 8;
@@ -121,6 +123,20 @@ impl PeerGateways {
     }
 }
 
+/// The nodes to ask, given when each has last `answered`: those that never have, and the one with the oldest answer. Asking all nodes of a
+/// large cluster would dial all of them every minute.
+fn due_for_refresh(members: &[NodeId], answered: &mut BTreeMap<NodeId, Instant>) -> Vec<NodeId> {
+    answered.retain(|node, _| members.contains(node));
+    if members.len() <= client::IdlePolicy::DEFAULT.small_cluster {
+        answered.clear();
+    }
+    // A node that is down is thus asked every time, and does not hold up the others' turns.
+    if let Some((&oldest, _)) = answered.iter().min_by_key(|(_, at)| **at) {
+        answered.remove(&oldest);
+    }
+    members.iter().copied().filter(|node| !answered.contains_key(node)).collect()
+}
+
 struct Site {
     region: String,
     http: String,
@@ -138,15 +154,20 @@ struct Known {
 impl Known {
     async fn refresh(mut self, client: &Client, own: Option<NodeId>, peers: &watch::Sender<Listing>) {
         let mut nodes_due = Instant::now();
+        let mut answered = BTreeMap::new();
         loop {
             if Instant::now() >= nodes_due {
-                if let Ok(nodes) = client.nodes().await {
-                    self.update_nodes(&nodes);
-                }
+                client.try_all_nodes().await;
+                let members: Vec<NodeId> = client.known_nodes().iter().map(|node| node.id).collect();
+                let asked = due_for_refresh(&members, &mut answered);
+                let reports = join_all(asked.into_iter().map(|node| client.node_report(node))).await;
+                let reports: Vec<_> = reports.into_iter().flatten().collect();
+                answered.extend(reports.iter().map(|report| (report.node, Instant::now())));
+                self.update_nodes(&members, &reports);
                 nodes_due = Instant::now() + NODES_INTERVAL;
             }
 
-            // Every node hears every gateway, so any one will do.
+            // Every node hears every gateway, so any one will do. A standalone gateway is connected to all for its heartbeats.
             if let Some(node) = own.or_else(|| fastrand::choice(self.nodes.keys()).copied())
                 && let Some(standalone) = client.gateways_at(node).await
             {
@@ -159,12 +180,10 @@ impl Known {
     }
 
     /// A node that is down keeps its address, and one that was removed is forgotten.
-    fn update_nodes(&mut self, nodes: &[NodeStatus]) {
-        self.nodes.retain(|id, _| nodes.iter().any(|node| node.entry.id == *id));
-        for node in nodes {
-            if let NodeState::Up(report) = &node.state {
-                self.nodes.insert(report.node, Site { region: report.region.clone(), http: report.http.clone() });
-            }
+    fn update_nodes(&mut self, members: &[NodeId], reports: &[NodeReport]) {
+        self.nodes.retain(|id, _| members.contains(id));
+        for report in reports {
+            self.nodes.insert(report.node, Site { region: report.region.clone(), http: report.http.clone() });
         }
     }
 
@@ -219,7 +238,6 @@ fn is_reachable(http: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use client::NodeEntry;
     use std::collections::BTreeSet;
 
     fn known(nodes: impl IntoIterator<Item = (u32, &'static str, &'static str)>) -> Known {
@@ -237,17 +255,20 @@ mod tests {
     #[test]
     fn a_node_that_is_down_keeps_its_address_and_an_unreachable_or_removed_one_is_not_listed() {
         let mut known = known([(2, "VA", "n2.example:80"), (3, "VA", ""), (4, "VA", "n4.example:80")]);
-        let entry =
-            |id| NodeEntry { id: NodeId(id), quic: String::new(), http: "10.0.0.2:80".into(), region: "VA".into() };
-        known.update_nodes(&[2, 3].map(|id| NodeStatus {
-            entry: entry(id),
-            state: NodeState::Down("silent".into()),
-            level: None,
-        }));
+        known.update_nodes(&[2, 3].map(NodeId), &[]);
         assert_eq!(
             known.tiers().values().flatten().map(|other| &other.http).collect::<Vec<_>>(),
             ["https://n2.example:80"]
         );
+    }
+
+    #[test]
+    fn a_large_cluster_is_asked_one_node_at_a_time_except_for_nodes_without_an_answer() {
+        let members: Vec<_> = (1..=6).map(NodeId).collect();
+        let at = |node: u32| (NodeId(node), Instant::now() + Duration::from_secs(node.into()));
+        let mut answered: BTreeMap<_, _> = (2..=6).map(at).collect();
+        assert_eq!(due_for_refresh(&members, &mut answered), [1, 2].map(NodeId));
+        assert_eq!(due_for_refresh(&members[..5], &mut answered), members[..5]);
     }
 
     #[test]
