@@ -24,6 +24,7 @@ namespace IceFarm
                 ("token", _api.Token),
                 ("renews", true),
                 ("resumes", _welcome != null),
+                ("waits", true),
                 ("screen", screen),
                 ("quiet", screen),
                 ("seen", _seen.ToValue()),

@@ -16,7 +16,7 @@ namespace IceFarm.Tests
             var waits = Enumerable.Range(0, 40).Select(_ => fake.LoseSocket()).ToList();
 
             Assert.Sequence(fake.Sockets.Take(5).Select(socket => socket.Host), "a", "near", "backup", "b", "far");
-            Assert.That(waits[4] is >= 250 and <= 500 && waits[39] is >= 5_000 and <= 7_550, "the pause between rounds grows to a cap");
+            Assert.That(waits[4] is >= 250 and <= 500 && waits[39] is >= 20_000 and <= 30_050, "the pause between rounds grows to a cap");
             Assert.That(fake.Sockets.SkipLast(1).All(socket => socket.IsDisposed), "no socket is left open");
         }
 
@@ -33,6 +33,16 @@ namespace IceFarm.Tests
             while (fake.NowMs < 50_000) fake.LoseSocket();
 
             Assert.Sequence(fake.Sockets.Skip(1).Select(socket => socket.Host).Distinct(), "b");
+        }
+
+        public static void AQueuedClientWaitsForItsWelcome()
+        {
+            var fake = Fake.Playing();
+            fake.LoseSocket();
+            fake.Say("{'type':'queued','wait_ms':10000}");
+
+            Assert.That(fake.Socket.Hello["waits"] == true, "the hello says so");
+            Assert.That(fake.UntilNextSocket() is >= 14_000 and <= 16_000, "the client waits that much longer");
         }
 
         public static void ASilentGatewayIsLeftWithinFiveSeconds()

@@ -3,7 +3,7 @@
 
 use api_json::Argument;
 use gateway::messages::{
-    ApiRequest, ApiResponse, Follow, FromGateway, Listen, MAX_MESSAGE, MAX_SEEN, PROTOCOL, Pushed, PushedLines,
+    ApiRequest, ApiResponse, Follow, FromGateway, Listen, MAX_MESSAGE, MAX_SEEN, PROTOCOL, Pushed, PushedLines, Queued,
     ToGateway,
 };
 use gateway::{MAX_BLOCKS, MAX_EACH, MAX_SIDE};
@@ -62,6 +62,7 @@ fn main() {
     declarations.visit::<Follow>();
     declarations.visit::<Listen>();
     declarations.visit::<PushedLines>();
+    declarations.visit::<Queued>();
     declarations.visit::<api_json::LinesAnswer>();
     declarations.visit::<api_json::LineAnswer>();
     declarations.visit::<ApiRequest>();

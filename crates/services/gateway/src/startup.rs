@@ -229,6 +229,7 @@ async fn run(
     tokio::select! {
         served = async { tokio::try_join!(public, operators) } => served.map_err(system("accept connections"))?,
         never = monitor => match never {},
+        never = upkeep::admit_returns(&api.hub, &sockets.returns, &scarcity) => match never {},
     };
 
     let _ = timeout(SOCKET_CLOSE_TIMEOUT, controls.admission.all_sockets_closed()).await;

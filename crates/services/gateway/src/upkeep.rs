@@ -2,6 +2,7 @@
 
 use crate::access::admission::Admission;
 use crate::access::limits::Limits;
+use crate::access::return_queue::{self, ReturnQueue};
 use crate::cluster::link::Link;
 use crate::server::connection_limits::ConnectionLimiter;
 use crate::server::socket_memory;
@@ -30,6 +31,10 @@ const NOTICEABLE_LAG: Duration = Duration::from_millis(5);
 const SOCKET_MEMORY_INTERVAL: Duration = Duration::from_secs(1);
 const SOCKET_MEMORY_PAUSE_FACTOR: u32 = 20;
 
+/// The pause between two ticks of the return queue grows by this multiple of the lag, up to a limit.
+const RETURN_LAG_FACTOR: u32 = 2;
+const MAX_RETURN_PAUSE: Duration = Duration::from_millis(100);
+
 const UPKEEP_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Measures how late a timer and a round trip through the hub are. That covers the runtime's queues and the hub's.
@@ -50,6 +55,21 @@ pub async fn sample_lag(
 
         let is_lagging = lag >= NOTICEABLE_LAG || admission.is_overloaded();
         pause = if is_lagging && admission.is_crowded() { LAG_INTERVAL } else { IDLE_LAG_INTERVAL };
+    }
+}
+
+/// Drives the return queue. The next players are admitted only when the runtime and the hub have served the last ones.
+pub async fn admit_returns(hub: &Hub, returns: &ReturnQueue, scarcity: &Scarcity) -> Infallible {
+    let mut pause = return_queue::TICK;
+    loop {
+        returns.needs_ticks().await;
+        let began = Instant::now();
+        sleep(pause).await;
+        hub.ping().await;
+        returns.tick(scarcity.are_nodes_saturated());
+
+        let lag = began.elapsed().saturating_sub(pause);
+        pause = (return_queue::TICK + RETURN_LAG_FACTOR * lag).min(MAX_RETURN_PAUSE);
     }
 }
 

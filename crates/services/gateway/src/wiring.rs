@@ -2,6 +2,7 @@
 
 use crate::access::admission::Admission;
 use crate::access::limits::Limits;
+use crate::access::return_queue::ReturnQueue;
 use crate::access::tokens::Authenticator;
 use crate::accounts::{Accounts, cleanup, node_calls, notes};
 use crate::cluster::Cluster;
@@ -110,6 +111,7 @@ pub fn wire(settings: &Settings, node: LocalNode, controls: &Controls, has_tls: 
     let sockets = SocketState {
         settings: live.clone(),
         admission: controls.admission.clone(),
+        returns: ReturnQueue::new(settings.threads),
         idle_timeout: settings.timeouts.socket_idle,
         handover: controls.handover.subscribe(),
         peers: peers(settings, &api.cluster, has_tls),

@@ -7,7 +7,6 @@ namespace IceFarm
     internal static class Chance
     {
         private const long FirstBackoffMs = 250;
-        private const long LongestBackoffMs = 5_000;
 
         /// <summary>128 secret bits: whoever guesses the key of a registration gets the player's token.</summary>
         public static string NewId()
@@ -22,7 +21,8 @@ namespace IceFarm
         /// <summary>The wait, and up to half as much again.</summary>
         public static long AtLeast(long ms) => ms + (ms * Below(500) / 1_000);
 
-        /// <summary>A wait that doubles with each earlier failure.</summary>
-        public static long Backoff(int failures) => AtLeast(Math.Min(FirstBackoffMs << Math.Min(failures, 16), LongestBackoffMs));
+        /// <summary>A wait that doubles with each earlier failure, up to half as much again as the cap.</summary>
+        public static long Backoff(int failures, long capMs = 5_000) =>
+            AtLeast(Math.Min(FirstBackoffMs << Math.Min(failures, 16), capMs));
     }
 }

@@ -17,6 +17,9 @@ namespace IceFarm
         /// <summary>The end of a connection that has lasted this long counts as a first failure.</summary>
         private const long LastingMs = 5_000;
 
+        /// <summary>With its jitter, the pause between two rounds grows to 30 s.</summary>
+        private const long BackoffCapMs = 20_000;
+
         private readonly ITransport _transport;
         private readonly GatewayPool _pool;
         private readonly IClock _clock;
@@ -27,6 +30,7 @@ namespace IceFarm
         private ISocket? _socket;
         private Watchdog _watchdog = new(0);
         private long _openedAtMs;
+        private long _welcomeByMs;
         private long _retryAtMs;
         private string? _namedArea;
         private bool _triesRemembered;
@@ -105,7 +109,7 @@ namespace IceFarm
                 case ConnectionState.Waiting when now >= _retryAtMs:
                     Open();
                     break;
-                case ConnectionState.Connecting when now - _openedAtMs >= (_triesRemembered ? RememberedWithinMs : WelcomeWithinMs):
+                case ConnectionState.Connecting when now >= _welcomeByMs:
                     LeaveSilentGateway();
                     break;
                 case ConnectionState.Open:
@@ -121,6 +125,7 @@ namespace IceFarm
         private void Open()
         {
             _openedAtMs = _clock.NowMs;
+            _welcomeByMs = _openedAtMs + (_triesRemembered ? RememberedWithinMs : WelcomeWithinMs);
             _watchdog = new Watchdog(_openedAtMs);
 
             _namedArea = _omitsArea ? null : Areas.Area;
@@ -153,6 +158,10 @@ namespace IceFarm
             else if (type == "welcome")
             {
                 OnWelcome(message);
+            }
+            else if (type == "queued")
+            {
+                _welcomeByMs = _clock.NowMs + message["wait_ms"].AsLong() + WelcomeWithinMs;
             }
             else if (type == "pong")
             {
@@ -243,7 +252,7 @@ namespace IceFarm
             if (_pool.IsExhausted(_tried))
             {
                 _tried.Clear();
-                waitMs = Math.Max(waitMs, Chance.Backoff(_failedRounds++));
+                waitMs = Math.Max(waitMs, Chance.Backoff(_failedRounds++, BackoffCapMs));
             }
 
             _gateway = _pool.Choose(_tried);

@@ -17,6 +17,7 @@ import {
   type ProblemDetails,
   type Pushed,
   type PushedLines,
+  type Queued,
   type SharedDocument,
   type Welcome,
 } from "./messages.ts";
@@ -91,6 +92,7 @@ interface Owner {
 type Control =
   | FromGateway
   | Pushed
+  | ({ type: "queued" } & Queued)
   | ({ type: "document" } & SharedDocument)
   | ({ type: "lines" } & PushedLines)
   | ({ type: "response" } & ApiResponse);
@@ -120,7 +122,7 @@ const JITTER_MS = 1_000;
 const SILENCE_JITTER_MS = 500;
 /** The shortest and the longest wait between rounds, in milliseconds. */
 const FIRST_WAIT_MS = 250;
-const LONGEST_WAIT_MS = 5_000;
+const LONGEST_WAIT_MS = 30_000;
 /** The gateway of an earlier run may be gone, so it gets only this long for its welcome, in milliseconds. */
 const REMEMBERED_WITHIN_MS = 1_500;
 /** The first pause after a move that came at a bad moment, in milliseconds. It doubles, so a client that is always busy costs little. */
@@ -170,6 +172,8 @@ export class Connection extends Emitter<Events> {
   #pulse: ReturnType<typeof setInterval> | undefined;
   #watchdog = new Watchdog();
   #openedAt = 0;
+  /** How much longer the socket may take for its welcome, because the gateway has queued it; in milliseconds. */
+  #queuedMs = 0;
   #pings = new Map<number, number>();
   #lastPing = 0;
   /** Counts attempts, because a listener for the status may close the connection, or start it again, while the status is being emitted. */
@@ -392,7 +396,7 @@ export class Connection extends Emitter<Events> {
   #hello(): Hello {
     const hello: Hello = { protocol: PROTOCOL, client: this.#client, seen: this.#seen() ?? [] };
     if (this.#token !== undefined) Object.assign(hello, { token: this.#token, renews: true });
-    if (this.pool.wasWelcomed) hello.resumes = true;
+    if (this.pool.wasWelcomed) Object.assign(hello, { resumes: true, waits: true });
     if (this.#asksForQuiet) hello.quiet = true;
     if (this.#hasScreen) hello.screen = true;
     if (this.#owner?.follows) hello.follows = this.#token === undefined ? ["cheers"] : ["me", "cheers", "news"];
@@ -403,6 +407,7 @@ export class Connection extends Emitter<Events> {
   #use(socket: Socket, openedAt: number): void {
     this.#socket = socket;
     this.#openedAt = openedAt;
+    this.#queuedMs = 0;
     this.#watchdog = new Watchdog(this.#hasScreen);
     this.#pulse = setInterval(() => this.#check(), CHECK_MS);
     socket.onmessage = ({ data }: { readonly data: unknown }) => {
@@ -433,6 +438,10 @@ export class Connection extends Emitter<Events> {
     }
 
     const control = incoming.control as Control;
+    if (control.type === "queued") {
+      this.#queuedMs = steadyNow() - this.#openedAt + control.wait_ms;
+      return;
+    }
     if (control.type === "response") {
       this.pool.tunnel?.responded(control);
       return;
@@ -499,7 +508,7 @@ export class Connection extends Emitter<Events> {
   #check(): void {
     if (this.#status.state === "connecting") {
       const limitMs = this.#triesRemembered ? REMEMBERED_WITHIN_MS : OPEN_WITHIN_MS;
-      if (steadyNow() - this.#openedAt > limitMs) this.#lost("the gateway does not answer");
+      if (steadyNow() - this.#openedAt > limitMs + this.#queuedMs) this.#lost("the gateway does not answer");
       return;
     }
 

@@ -1265,7 +1265,11 @@ screen?: boolean,
 /**
  * Whether the client still has a socket at another gateway. An overloaded gateway then turns it away like a newcomer.
  */
-moves?: boolean, };
+moves?: boolean, 
+/**
+ * Whether the client understands `queued`, and then goes on waiting for its `welcome`.
+ */
+waits?: boolean, };
 
 /**
  * A player with land in a chunk may `tend` another player's crop there.
@@ -2043,6 +2047,15 @@ next: number,
  * cannot tell.
  */
 kept?: Array<[number, number]>, };
+
+/**
+ * Tells a returning client that `waits` that its `welcome` is delayed, because many clients return at once.
+ */
+export type Queued = { 
+/**
+ * The gateway sends its next message within this time.
+ */
+wait_ms: number, };
 
 /**
  * A line with its channel, in an event or an export.

@@ -73,7 +73,7 @@ describe("a connection", () => {
     expect(opened[0]).toBeLessThanOrEqual(10);
     expect(opened[2]).toBeLessThan(600);
     expect(opened.at(-1)).toBeGreaterThan(2_000);
-    expect(Math.max(...opened)).toBeLessThanOrEqual(5_010);
+    expect(Math.max(...opened)).toBeLessThanOrEqual(30_010);
   });
 
   it("pauses between gateways that welcome it and then end the connection", async () => {

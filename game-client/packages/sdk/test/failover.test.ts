@@ -69,6 +69,31 @@ it("a stopping gateway's client resumes at once, at a gateway from the bye", () 
   expect([host(), socket().sent]).toMatchObject(["b", [{ resumes: true }]]);
 });
 
+it("a queued client stays for as long as the gateway keeps telling it to, and leaves a silent one", () => {
+  const { connection, socket, next } = client("http://a");
+  socket().welcomes({ nodes: [listed("b")] });
+  next();
+  const queued = socket();
+  queued.onopen?.();
+  expect(queued.sent).toMatchObject([{ resumes: true, waits: true }]);
+
+  for (let round = 0; round < 6; round += 1) {
+    queued.says({ type: "queued", wait_ms: 10_000 });
+    vi.advanceTimersByTime(10_000);
+  }
+  expect([socket() === queued, connection.status.state]).toEqual([true, "connecting"]);
+  vi.advanceTimersByTime(7_000);
+  expect(socket()).not.toBe(queued);
+});
+
+it("the pause between rounds grows to between 15 and 30 s", () => {
+  const { lose, next, waitMs } = client("http://a");
+  for (let round = 0; round < 12; round += 1) next();
+  lose();
+  expect(waitMs()).toBeGreaterThanOrEqual(14_999);
+  expect(waitMs()).toBeLessThanOrEqual(30_000);
+});
+
 it("a newcomer who is turned away tries the others, and then waits as long as it was told", () => {
   const { connection, socket, next, lose, waitMs, host } = client("http://a");
   const later = { problem: { ...overloaded, retry_after_ms: 60_000 } };

@@ -203,6 +203,33 @@ fn a_starved_gateway_turns_newcomers_away_serves_its_players_and_recovers() {
 }
 
 #[test]
+fn returning_clients_wait_in_a_queue_and_only_those_that_know_it_hear_of_it() {
+    let cluster = Cluster::start("standalone-returns", Size { nodes: 1, shards: 1 });
+    let mut gateway = StandaloneGateway::start(&cluster);
+    await_greeting(&gateway, |greeting| greeting["type"] == "welcome");
+    let mut crowd: Vec<Viewer> = (0..450).map(|_| Viewer::connect(&gateway.http)).collect();
+    let hello = |waits| json!({"type": "hello", "protocol": 1, "client": PAGE, "resumes": true, "waits": waits});
+
+    // The gateway gets all hellos at once, however slowly they are sent.
+    gateway.process.signal(Signal::STOP);
+    crowd.iter_mut().enumerate().for_each(|(nth, viewer)| viewer.send(&hello(nth % 2 == 0)));
+    gateway.process.signal(Signal::CONT);
+
+    let mut queued = 0;
+    for (nth, viewer) in crowd.iter_mut().enumerate() {
+        let mut reply = viewer.receive().expect("a control message");
+        while nth % 2 == 0 && reply["type"] == "queued" {
+            queued += 1;
+            reply = viewer.receive().expect("a control message");
+        }
+        let is_told_to_return = nth % 2 == 1 && reply["problem"]["retry_after_ms"].is_u64();
+        assert!(reply["type"] == "welcome" || is_told_to_return, "{reply}");
+    }
+    assert!(queued > 0);
+    cluster.end();
+}
+
+#[test]
 fn the_gateways_of_up_keep_the_nodes_restrictions() {
     let mut cluster = Cluster::prepare("standalone-up", Size { nodes: 1, shards: 1 });
     cluster.found();

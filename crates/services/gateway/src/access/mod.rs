@@ -6,4 +6,5 @@ pub mod known_services;
 pub mod limits;
 mod proxies;
 pub mod rate_limits;
+pub mod return_queue;
 pub mod tokens;

@@ -121,6 +121,17 @@ pub struct Hello {
     #[serde(default)]
     #[ts(optional, as = "Option<bool>")]
     pub moves: bool,
+    /// Whether the client understands `queued`, and then goes on waiting for its `welcome`.
+    #[serde(default)]
+    #[ts(optional, as = "Option<bool>")]
+    pub waits: bool,
+}
+
+/// Tells a returning client that `waits` that its `welcome` is delayed, because many clients return at once.
+#[derive(Clone, Debug, PartialEq, Serialize, TS)]
+pub struct Queued {
+    /// The gateway sends its next message within this time.
+    pub wait_ms: u32,
 }
 
 /// The rectangle that the client subscribes to, in cells of a zoom level.
@@ -316,6 +327,9 @@ pub struct ReadEvents {
 pub enum FromGateway {
     /// The answer to `hello`.
     Welcome(Box<Welcome>),
+    /// It is not in the TypeScript union, which released programs may match exhaustively.
+    #[ts(skip)]
+    Queued(Queued),
     /// The key that signed the client's token is being rotated. The connection goes on under this token, and the client must store it.
     Renewed {
         /// The new token.

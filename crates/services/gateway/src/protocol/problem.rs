@@ -239,6 +239,12 @@ impl Problem {
         Self { reason: Some("overloaded"), retry_after_ms: Some(fastrand::u64(2_000..6_000)), ..problem }
     }
 
+    /// Many players return at once. The pause spreads those who are turned away over the time that the `backlog` takes.
+    pub fn overloaded_for(backlog: std::time::Duration) -> Self {
+        let backlog_ms = u64::try_from(backlog.as_millis()).unwrap_or(u64::MAX).min(30_000);
+        Self { retry_after_ms: Some(fastrand::u64(2_000..6_000 + backlog_ms)), ..Self::overloaded() }
+    }
+
     /// The cluster's answer does not match the request.
     pub fn unexpected_answer() -> Self {
         Self { applied: Some("unknown"), ..Self::new(Kind::Unavailable, "it answered something else: this is a bug") }

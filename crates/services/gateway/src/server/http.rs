@@ -63,6 +63,8 @@ const IN_FLIGHT_WINDOW: Duration = Duration::from_millis(200);
 const DISPLACEMENT_GRACE: Duration = Duration::from_secs(1);
 /// The pause after `accept` fails, usually for lack of descriptors or memory.
 const ACCEPT_RETRY_INTERVAL: Duration = Duration::from_millis(200);
+/// The listener yields after this many connections, so that a storm of handshakes waits in the kernel, and not ahead of players' commands.
+const ACCEPT_BATCH: u64 = 16;
 
 /// The client's IP address, as a request extension.
 #[derive(Clone, Copy, Debug)]
@@ -142,12 +144,17 @@ pub async fn serve(
             }),
         })
     };
+    let mut accepts = 0_u64;
     loop {
         tokio::select! {
             () = &mut shutdown => break,
             accepted = accept(&listener) => {
                 if let Some(admit) = admit(accepted) {
                     connections.spawn(admit);
+                }
+                accepts += 1;
+                if accepts.is_multiple_of(ACCEPT_BATCH) {
+                    tokio::task::yield_now().await;
                 }
             }
             Some(_) = connections.join_next() => {}

@@ -13,7 +13,6 @@ use super::framing::{Socket, decode, deserialize};
 use super::state::SocketState;
 use super::viewport::Viewport;
 use super::{command_batch, hello, requests};
-use crate::access::admission::Arrival;
 use crate::access::answer_bytes::BYTES_PER_REQUEST;
 use crate::cluster::areas::Area;
 use crate::cluster::peer_gateways::PeerGateways;
@@ -137,13 +136,10 @@ async fn welcome(
     shared: &Arc<SocketState>,
     viewer: ViewerId,
     (from, area): (ClientAddr, Option<Area>),
-    greeting: Permit,
+    mut greeting: Permit,
     hello: &Hello,
 ) -> Result<(Box<Session>, Permit), Close> {
-    // Released clients do not send `resumes`.
-    let is_resuming = !hello.moves && (hello.resumes || !hello.seen.is_empty());
-    let arrival = if is_resuming { Arrival::Resuming } else { Arrival::Newcomer };
-    shared.admission.admit(arrival).map_err(Close::unavailable)?;
+    hello::admit(socket, shared, hello, &mut greeting).await?;
     // Until then, the cluster's feature level and its recoveries are not known either.
     shared.auth.require_current_gate().map_err(Close::unavailable)?;
 

@@ -4,6 +4,7 @@ use super::credential::TokenChecks;
 use super::tunnel::Tunnel;
 use crate::access::admission::Admission;
 use crate::access::limits::Limits;
+use crate::access::return_queue::ReturnQueue;
 use crate::access::tokens::Authenticator;
 use crate::cluster::Cluster;
 use crate::cluster::idempotency::ReuseDetector;
@@ -25,6 +26,7 @@ pub struct SocketState {
     // Opening and closing.
     pub settings: watch::Receiver<settings::ReloadableSettings>,
     pub admission: Arc<Admission>,
+    pub returns: ReturnQueue,
     pub idle_timeout: Duration,
     /// Set once the gateway is about to stop.
     pub handover: watch::Receiver<Option<Handover>>,
