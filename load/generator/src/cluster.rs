@@ -224,6 +224,19 @@ impl Cluster {
         Ok(self.data().join("g1/gateway.toml"))
     }
 
+    /// Starts the standalone gateways again once they have ended, as a service manager would. They run until the result is dropped.
+    pub async fn restart_gateways(&self) -> Result<Vec<harness::Process>, Failure> {
+        let have_ended = async || Ok(!self.gateways.iter().any(|gateway| harness::procfs::is_running(gateway.pid)));
+        crate::wait::wait_until("the gateways have ended", GATEWAYS_TIMEOUT, have_ended).await?;
+
+        let start = |number| {
+            let mut command = std::process::Command::new(self.up_command().get_program());
+            command.args(["gateway", "--config"]).arg(self.data().join(format!("g{number}/gateway.toml")));
+            Ok(harness::Process::spawn("a gateway", &mut command)?)
+        };
+        (1..=self.gateways.len()).map(start).collect()
+    }
+
     /// The gateways inside the nodes.
     pub async fn node_gateways(&self, client: &Client) -> Result<Vec<Gateway>, Failure> {
         let mut gateways = Vec::new();

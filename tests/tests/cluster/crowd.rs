@@ -145,9 +145,19 @@ fn no_count_for_a_command_of_a_small_crowd_rises_by_a_fifth() {
 #[test]
 #[ignore = "takes a long time"]
 fn a_killed_gateways_players_move_and_their_commands_take_effect_once() {
-    let place = Cluster::prepare("crowd-kill", SMALL);
+    players_outlive("kill-gateway");
+}
+
+#[test]
+#[ignore = "takes a long time"]
+fn players_return_to_restarted_gateways_and_their_commands_take_effect_once() {
+    players_outlive("restart-gateways");
+}
+
+fn players_outlive(disturbance: &str) {
+    let place = Cluster::prepare(&format!("crowd-{disturbance}"), SMALL);
     let size = "--players 33 --nodes 3 --shards 8 --gateways 2 --seconds 1";
-    let report = load(&format!("bench-crowd --json --kill-gateway {size} --data {}", place.data().display()));
+    let report = load(&format!("bench-crowd --json --{disturbance} {size} --data {}", place.data().display()));
 
     let outage = &report["tested"]["outage"];
     let audit = &outage["audit"];

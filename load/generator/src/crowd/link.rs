@@ -11,7 +11,7 @@ use std::cell::RefCell;
 use std::fmt::Display;
 use std::rc::Rc;
 use std::time::Duration;
-use tokio::time::{Instant, sleep_until, timeout};
+use tokio::time::{Instant, sleep_until, timeout_at};
 use tokio_tungstenite::tungstenite;
 
 /// The page gives up a gateway that has not welcomed it within this time.
@@ -37,6 +37,9 @@ pub struct Link {
 impl Link {
     pub fn new(crowd: &Rc<Crowd>, who: &Identity) -> Self {
         let mut route = Route::new(crowd.options.gateways.clone(), who.number);
+        if crowd.options.avoids_backups {
+            route.avoid_backups();
+        }
         if let Some(usual) = crowd.usual_gateways.borrow().get(&who.number) {
             route.move_to(usual);
         }
@@ -128,11 +131,10 @@ impl Link {
 
     async fn attempt(&mut self, sender: &Player, host: &str) -> Result<Socket, StepError> {
         // The handshake's state is large, and every player's task would keep room for it.
-        let greeted = timeout(ATTEMPT_TIMEOUT, Box::pin(self.greet(sender, host))).await;
-        greeted.unwrap_or_else(|_| Err(timed_out("the welcome")))
+        Box::pin(self.greet(sender, host)).await
     }
 
-    async fn greet(&mut self, sender: &Player, host: &str) -> Result<Socket, StepError> {
+    async fn open(&self, sender: &Player, host: &str) -> Result<Socket, StepError> {
         let path = self.area.map_or_else(|| "/v1/ws".to_owned(), |(bx, by)| format!("/v1/ws?area={bx}.{by}"));
         let options = &self.crowd.options;
         let connected = connect_to(&options.dialer, options.network.address(self.player, host), &path).await;
@@ -144,11 +146,25 @@ impl Link {
 
         self.crowd.counter.borrow_mut().note_request("hello");
         socket.send(encoded(&self.hello(sender))).await.map_err(broken)?;
-        let bytes = receive(&mut socket).await.map_err(broken)?;
-        let reply: Control<'_> = rmp_serde::from_slice(&bytes).map_err(broken)?;
+        Ok(socket)
+    }
+
+    async fn greet(&mut self, sender: &Player, host: &str) -> Result<Socket, StepError> {
+        let mut deadline = Instant::now() + ATTEMPT_TIMEOUT;
+        let late = |_| timed_out("the welcome");
+        let mut socket = timeout_at(deadline, self.open(sender, host)).await.map_err(late)??;
+        loop {
+            let bytes = timeout_at(deadline, receive(&mut socket)).await.map_err(late)?.map_err(broken)?;
+            let reply: Control<'_> = rmp_serde::from_slice(&bytes).map_err(broken)?;
+            let Some(wait_ms) = reply.wait_ms else { return self.handle_greeting(host, &reply).map(|()| socket) };
+            deadline = Instant::now() + Duration::from_millis(wait_ms) + ATTEMPT_TIMEOUT;
+        }
+    }
+
+    fn handle_greeting(&mut self, host: &str, reply: &Control<'_>) -> Result<(), StepError> {
         if reply.r#type != "welcome" {
             self.crowd.counter.borrow_mut().note_refusal(self.player);
-            return Err(self.handle_bye(&reply).why);
+            return Err(self.handle_bye(reply).why);
         }
 
         self.shares_areas = reply.features.contains(&"areas");
@@ -158,7 +174,7 @@ impl Link {
         self.route.borrow_mut().move_to(host);
         self.route.borrow_mut().handle_welcome(reply.region, self.reachable(&reply.nodes));
         self.crowd.roster().note_welcome(self.player, reply.node);
-        Ok(socket)
+        Ok(())
     }
 
     /// The gateways that a page may fail over to.

@@ -88,6 +88,8 @@ pub struct Options {
     pub gateways: Arc<[String]>,
     /// Whether pages ignore the gateways that a welcome names, as behind a load balancer.
     pub is_pinned: bool,
+    /// Whether pages never fail over to the nodes' own gateways, as where those are not public.
+    pub avoids_backups: bool,
     /// Whether pages name no area, like those of version 0.5.
     pub hides_areas: bool,
     pub dialer: Arc<Dialer>,

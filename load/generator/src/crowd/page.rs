@@ -57,7 +57,8 @@ pub struct Page {
     who: Identity,
     sender: Player,
     link: Link,
-    socket: Socket,
+    /// `None` during a failover, so that a crowd which has lost all its gateways needs no second file for each player.
+    socket: Option<Socket>,
     background: Background,
     chat: Chat,
     fetches: Fetches,
@@ -100,7 +101,7 @@ impl Page {
             farm: Farm::default(),
             crowd: crowd.clone(),
             who: who.clone(),
-            socket: link.connect(&sender).await?,
+            socket: Some(link.connect(&sender).await?),
             sender,
             offer: None,
             answered_offer: None,
@@ -131,7 +132,7 @@ impl Page {
     /// Goes on with a new WebSocket, as the player who has just registered.
     pub async fn sign_in(&mut self, who: &Identity) -> Result<(), StepError> {
         self.sender.set_token(who.token.clone());
-        self.socket = self.link.connect(&self.sender).await?;
+        self.socket = Some(self.link.connect(&self.sender).await?);
         self.who = who.clone();
         self.background = Background::new(self.crowd.edition);
         self.resume().await
@@ -140,7 +141,7 @@ impl Page {
     /// Moves a newcomer to the gateway of its neighbours.
     pub async fn join_neighbours(&mut self, home: (u32, u32)) -> Result<(), StepError> {
         let Some(socket) = self.link.join_neighbours(&self.sender, home).await else { return Ok(()) };
-        self.socket = socket;
+        self.socket = Some(socket);
         self.resume().await
     }
 
@@ -327,7 +328,7 @@ impl Page {
                     }
                     self.do_chores().await;
                 }
-                message = receive(&mut self.socket) => {
+                message = receive_from(self.socket.as_mut()) => {
                     if let Some(loss) = self.handle_message(message)? {
                         Box::pin(self.fail_over(loss)).await?;
                     }
@@ -353,10 +354,12 @@ impl Page {
 
     /// Goes on at another gateway, and repeats what the player may be waiting for.
     async fn fail_over(&mut self, loss: Loss) -> Result<(), StepError> {
-        // A stopping gateway waits for this. A dead one makes it fail.
-        let _ = self.socket.close(None).await;
+        if let Some(mut socket) = self.socket.take() {
+            // A stopping gateway waits for this. A dead one makes it fail.
+            let _ = socket.close(None).await;
+        }
         self.fetches.keep_idle(0);
-        self.socket = self.link.fail_over(&self.sender, loss).await?;
+        self.socket = Some(self.link.fail_over(&self.sender, loss).await?);
         self.is_restored = false;
         self.begin_session().await;
 
@@ -430,8 +433,10 @@ impl Page {
 
     async fn send(&mut self, kind: &'static str, message: tungstenite::Message) {
         self.crowd.counter.borrow_mut().note_request(kind);
-        // The next reads find the gateway's last messages, and then the failure.
-        let _ = self.socket.send(message).await;
+        if let Some(socket) = &mut self.socket {
+            // The next reads find the gateway's last messages, and then the failure.
+            let _ = socket.send(message).await;
+        }
     }
 
     fn handle_message(&mut self, message: Result<Bytes, socket::Error>) -> Result<Option<Loss>, StepError> {
@@ -620,4 +625,9 @@ impl Page {
     fn is_quiet(&self) -> bool {
         self.fetches.is_empty() && self.chores.values().all(|chore| *chore == Chore::Events && self.long_polls())
     }
+}
+
+/// A page whose failover has failed finds its socket closed, and tries again.
+async fn receive_from(socket: Option<&mut Socket>) -> Result<Bytes, socket::Error> {
+    receive(socket.ok_or(socket::Error::Closed)?).await
 }

@@ -1,6 +1,7 @@
-//! Which gateway serves which player, and what becomes of the players of a gateway that ends.
+//! Which gateway serves which player, and what becomes of the players of gateways that end.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 use tokio::time::Instant;
 
 /// A player who has lost the ending gateway, and plays again.
@@ -16,22 +17,30 @@ pub struct Move {
 pub struct Roster {
     /// The name of the gateway of each open socket, by player.
     seats: BTreeMap<u32, String>,
-    ending: Option<String>,
+    /// The gateways that are about to end, and the players who have a socket to one that is ending.
+    ending: BTreeSet<String>,
+    followed: BTreeSet<u32>,
     loses_answers: bool,
     lost_answers: u32,
     /// Since when each player of the ending gateway cannot play.
     stranded: BTreeMap<u32, Instant>,
     moves: Vec<Move>,
+    /// Since when each moved player plays again.
+    restored: BTreeMap<u32, Instant>,
+    restored_answers: Vec<(Instant, Duration)>,
 }
 
 impl Roster {
-    /// Follows the players of this gateway from now on. With `loses_answers`, they miss its answers to their commands.
-    pub fn follow(&mut self, gateway: &str, loses_answers: bool) {
-        (self.ending, self.loses_answers) = (Some(gateway.to_owned()), loses_answers);
+    /// Follows the players of these gateways from now on. With `loses_answers`, they miss the answers to their commands.
+    pub fn follow(&mut self, gateways: BTreeSet<String>, loses_answers: bool) {
+        self.followed = self.seats.iter().filter(|(_, name)| gateways.contains(*name)).map(|(it, _)| *it).collect();
+        self.ending = gateways;
+        self.loses_answers = loses_answers;
     }
 
-    /// Ends the loss of answers: a node's gateway comes back under the same name.
-    pub fn deliver_answers(&mut self) {
+    /// The gateways have had their signal. Later welcomes under their names are from their successors.
+    pub fn note_signal(&mut self) {
+        self.ending.clear();
         self.loses_answers = false;
     }
 
@@ -51,7 +60,7 @@ impl Roster {
 
     /// The players who have a socket to the ending gateway.
     pub fn seated(&self) -> usize {
-        self.ending.as_ref().map_or(0, |name| self.seated_at(name))
+        self.followed.len()
     }
 
     /// The players who have lost the ending gateway, and do not play yet.
@@ -63,23 +72,41 @@ impl Roster {
         &self.moves
     }
 
+    /// The commands that moved players have given since they play again: when each was due, and how long its answer took.
+    pub fn restored_answers(&self) -> &[(Instant, Duration)] {
+        &self.restored_answers
+    }
+
+    pub(super) fn note_answer(&mut self, player: u32, due: Instant) {
+        if self.restored.get(&player).is_some_and(|since| *since <= due) {
+            self.restored_answers.push((due, due.elapsed()));
+        }
+    }
+
     /// Returns whether the player gets this answer.
     pub(super) fn passes_answer(&mut self, player: u32) -> bool {
-        let is_lost = self.loses_answers && self.seats.get(&player) == self.ending.as_ref();
+        let is_lost = self.loses_answers && self.followed.contains(&player);
         self.lost_answers += u32::from(is_lost);
         !is_lost
     }
 
     pub(super) fn note_welcome(&mut self, player: u32, gateway: &str) {
         self.seats.insert(player, gateway.to_owned());
+        if self.ending.contains(gateway) {
+            self.followed.insert(player);
+        } else {
+            self.followed.remove(&player);
+        }
     }
 
     pub(super) fn note_departure(&mut self, player: u32) {
         self.seats.remove(&player);
+        self.followed.remove(&player);
     }
 
     pub(super) fn note_loss(&mut self, player: u32) {
-        if self.seats.remove(&player).is_some_and(|gateway| Some(gateway) == self.ending) {
+        self.seats.remove(&player);
+        if self.followed.remove(&player) {
             self.stranded.entry(player).or_insert_with(Instant::now);
         }
     }
@@ -88,6 +115,7 @@ impl Roster {
     pub(super) fn note_playing(&mut self, player: u32) {
         if let Some((lost, to)) = self.stranded.remove(&player).zip(self.seats.get(&player)) {
             self.moves.push(Move { lost, restored: Instant::now(), to: to.clone() });
+            self.restored.insert(player, Instant::now());
         }
     }
 }

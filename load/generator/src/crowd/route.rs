@@ -11,7 +11,7 @@ use tokio::time::Instant;
 const SPREAD: Duration = Duration::from_secs(1);
 /// The pause between two rounds of attempts doubles within these bounds.
 const FIRST_BACKOFF: Duration = Duration::from_millis(250);
-const LONGEST_BACKOFF: Duration = Duration::from_secs(5);
+const LONGEST_BACKOFF: Duration = Duration::from_secs(30);
 const MOST_LEARNED: usize = 32;
 
 /// A round tries the gateways in this order.
@@ -37,6 +37,7 @@ pub struct Route {
     backoff: Duration,
     /// A page that has not lost a socket avoids the nodes' gateways, or an overloaded gateway would be measured without its load.
     uses_backups: bool,
+    avoids_backups: bool,
     rng: Rng,
 }
 
@@ -52,6 +53,7 @@ impl Route {
             holds: BTreeMap::new(),
             backoff: FIRST_BACKOFF,
             uses_backups: false,
+            avoids_backups: false,
             rng: Rng::new(0, player, 1),
         }
     }
@@ -59,6 +61,11 @@ impl Route {
     /// `host:port` of the gateway that is in use, or being tried.
     pub fn current(&self) -> &str {
         &self.current
+    }
+
+    /// Keeps the page away from the nodes' gateways even after a loss.
+    pub fn avoid_backups(&mut self) {
+        self.avoids_backups = true;
     }
 
     pub fn move_to(&mut self, gateway: &str) {
@@ -98,7 +105,7 @@ impl Route {
 
     /// Like [`Self::advance`], after the loss of an open socket. A gateway that stops spreads its pages itself.
     pub fn handle_loss(&mut self, now: Instant, is_stopping: bool) -> Instant {
-        self.uses_backups = true;
+        self.uses_backups = !self.avoids_backups;
         let delay = if is_stopping { Duration::ZERO } else { SPREAD.mul_f64(self.rng.unit()) };
         self.advance(now + delay)
     }

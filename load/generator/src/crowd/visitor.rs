@@ -143,6 +143,7 @@ impl Visitor {
         let outcome = answer.as_ref().map_or("unanswered", |answer| &answer.outcome);
         let is_done = outcome == verb.done();
         self.crowd.counter.borrow_mut().note_outcome(due, outcome, is_done.then(|| village.neighbours(self.number)));
+        self.crowd.roster().note_answer(self.number, due);
         if answer.is_ok() {
             self.crowd.ledger.borrow_mut().note_answer(field, changes, is_done);
         }

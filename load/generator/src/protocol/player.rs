@@ -19,6 +19,7 @@ pub struct FieldCommand<'a> {
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Hello {
     pub follows: &'static [&'static str],
+    /// A page that resumes also waits in the gateway's queue.
     pub resumes: bool,
     pub quiet: bool,
     pub screen: bool,
@@ -55,7 +56,16 @@ impl Player {
 
     pub fn hello(&self, Hello { follows, resumes, quiet, screen }: Hello) -> Message<'static> {
         let client = format!("load-{:016x}", self.client);
-        Message::Hello { protocol: 1, client, token: self.token.clone(), follows, resumes, quiet, screen }
+        Message::Hello {
+            protocol: 1,
+            client,
+            token: self.token.clone(),
+            follows,
+            resumes,
+            waits: resumes,
+            quiet,
+            screen,
+        }
     }
 
     pub fn message<'a>(&self, id: u32, FieldCommand { verb, field, arguments }: FieldCommand<'a>) -> Message<'a> {

@@ -34,6 +34,8 @@ pub enum Message<'a> {
         #[serde(skip_serializing_if = "std::ops::Not::not")]
         resumes: bool,
         #[serde(skip_serializing_if = "std::ops::Not::not")]
+        waits: bool,
+        #[serde(skip_serializing_if = "std::ops::Not::not")]
         quiet: bool,
         #[serde(skip_serializing_if = "std::ops::Not::not")]
         screen: bool,
@@ -122,6 +124,8 @@ pub struct Control<'a, R> {
     pub id: Option<u32>,
     pub result: Option<R>,
     pub problem: Option<Problem>,
+    /// Of `queued`.
+    pub wait_ms: Option<u64>,
     /// Of `news`.
     pub pushed: Option<bool>,
     /// Of `response`.

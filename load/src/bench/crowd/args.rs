@@ -90,6 +90,9 @@ pub struct Disturbance {
     /// The same with SIGTERM
     #[arg(long, group = "one_disturbance")]
     stop_gateway: bool,
+    /// Afterwards, send SIGKILL to all standalone gateways, start them again, follow the players' return, and audit all commands
+    #[arg(long, group = "one_disturbance", requires = "gateways")]
+    pub restart_gateways: bool,
     /// Afterwards, this many newcomers arrive, play for --seconds, and leave
     #[arg(long, value_name = "N", group = "one_disturbance", value_parser = value_parser!(u32).range(1..=200_000))]
     pub surge: Option<u32>,
@@ -99,9 +102,11 @@ pub struct Disturbance {
 }
 
 impl Disturbance {
-    /// The signal that one gateway gets.
+    /// The signal that gateways get.
     pub fn signal(&self) -> Option<Signal> {
-        self.kill_gateway.then_some(Signal::KILL).or(self.stop_gateway.then_some(Signal::TERM))
+        (self.kill_gateway || self.restart_gateways)
+            .then_some(Signal::KILL)
+            .or(self.stop_gateway.then_some(Signal::TERM))
     }
 }
 

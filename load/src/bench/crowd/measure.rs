@@ -42,6 +42,7 @@ pub async fn run(args: &CrowdArgs, role: &str, shape: Shape, players: u32, layou
     let hosts = gateways.iter().map(|gateway| gateway.http.clone()).collect();
     let network = network(args, &bed, &gateways).await?.into();
     let mut options = Options { gateways: hosts, players, polls: args.poll, layout, network, ..Options::default() };
+    options.avoids_backups = args.disturbance.restart_gateways;
     let _balancer = args.routing.apply(&bed.cluster, &mut options).await?;
     let crowd = Crowd::new(options.clone()).await?;
     history_catches_up(&bed.client).await?;
@@ -87,8 +88,10 @@ pub async fn run(args: &CrowdArgs, role: &str, shape: Shape, players: u32, layou
     run.fullest_gateway = (fullest.map_or(0, seated) * gateways.len()) as f64 / f64::from(players);
 
     if let Some((signal, gateway)) = args.disturbance.signal().zip(fullest) {
-        eprintln!("crowd, {role}: ending {}", gateway.name);
-        run.outage = Some(outage::run(&crowd, &bed.client, gateway, signal).await?);
+        let restart = args.disturbance.restart_gateways.then_some(&bed.cluster);
+        let ending = if restart.is_some() { &gateways } else { std::slice::from_ref(gateway) };
+        eprintln!("crowd, {role}: ending {}", outage::names(ending));
+        run.outage = Some(outage::run(&crowd, &bed.client, ending, signal, restart).await?);
     }
     if let Some(newcomers) = args.disturbance.surge {
         eprintln!("crowd, {role}: before, during and after a surge of {newcomers}");

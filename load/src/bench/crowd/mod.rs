@@ -10,7 +10,7 @@
 //! | `survey` | how that is measured |
 //! | `traffic` | the servers' packets and syncs |
 //! | `report` | the figures of a run |
-//! | `outage` | `--kill-gateway` and `--stop-gateway` |
+//! | `outage` | `--kill-gateway`, `--stop-gateway` and `--restart-gateways` |
 //! | `routing` | `--routing` |
 //! | `surge`, `newcomers` | `--surge`, and those who come with it |
 //! | `claims` | `--claims`: claims through the SDK, until the estate index is complete |
@@ -25,7 +25,7 @@ mod report;
 mod routing;
 mod surge;
 mod survey;
-mod traffic;
+pub(super) mod traffic;
 
 pub use args::CrowdArgs;
 

@@ -1,10 +1,12 @@
-//! `--kill-gateway` and `--stop-gateway`: how soon a gateway's players play again, where, and whether each command took effect once.
+//! `--kill-gateway`, `--stop-gateway` and `--restart-gateways`: how soon the players play again, where, and whether each command took
+//! effect once.
 
 use super::report::service;
 use crate::bench::report::Figures;
 use client::{Client, ReadOptions};
 use futures_util::{StreamExt, stream};
-use generator::cluster::Gateway;
+use generator::cluster::{Cluster, Gateway};
+use generator::common::stats::{Distribution, Summary};
 use generator::crowd::Crowd;
 use generator::crowd::ledger::{Ledger, VersionAudit};
 use generator::crowd::roster::Move;
@@ -41,15 +43,30 @@ pub struct Outage {
     /// Each new gateway's share of the moved players.
     shares: BTreeMap<String, f64>,
     resent_commands: u64,
+    /// Of the commands of players who were back while others still returned.
+    restored_answer: Summary,
+    /// The players who came back in each second after the signal.
+    restored_by_second: Vec<u32>,
     /// Of the whole crowd.
     service: Figures,
     audit: VersionAudit,
 }
 
-/// Ends `gateway` with SIGKILL or SIGTERM, waits for its players, ends the play, and audits all commands since the first arrival.
-pub async fn run(crowd: &Crowd, client: &Client, gateway: &Gateway, signal: Signal) -> Result<Outage, Failure> {
+pub fn names(gateways: &[Gateway]) -> String {
+    gateways.iter().map(|gateway| gateway.name.as_str()).collect::<Vec<_>>().join(", ")
+}
+
+/// Ends `gateways` with SIGKILL or SIGTERM, waits for their players, ends the play, and audits all commands since the first arrival.
+/// The gateways start again if `restart` names their cluster.
+pub async fn run(
+    crowd: &Crowd,
+    client: &Client,
+    gateways: &[Gateway],
+    signal: Signal,
+    restart: Option<&Cluster>,
+) -> Result<Outage, Failure> {
     let (kills, begun) = (signal == Signal::KILL, Instant::now());
-    crowd.roster().follow(&gateway.name, kills);
+    crowd.roster().follow(gateways.iter().map(|gateway| gateway.name.clone()).collect(), kills);
     if kills {
         sleep(LOST_ANSWERS).await;
         let has_lost = async || Ok(crowd.roster().lost_answers() > 0);
@@ -57,15 +74,20 @@ pub async fn run(crowd: &Crowd, client: &Client, gateway: &Gateway, signal: Sign
     }
 
     let (players, signalled) = (crowd.roster().seated(), Instant::now());
-    harness::signal(gateway.pid, signal)?;
-    crowd.roster().deliver_answers();
+    for gateway in gateways {
+        harness::signal(gateway.pid, signal)?;
+    }
+    crowd.roster().note_signal();
+    let _restarted = match restart {
+        Some(cluster) => cluster.restart_gateways().await?,
+        None => Vec::new(),
+    };
 
-    let (mut seated, mut stranded) = (players, players);
+    let mut stranded = players;
     while stranded > 0 && signalled.elapsed() < TIMEOUT {
         sleep(Duration::from_millis(50)).await;
-        // Whoever comes later has found a restarted node of the same name.
-        seated = seated.min(crowd.roster().seated());
-        stranded = seated + crowd.roster().stranded();
+        let roster = crowd.roster();
+        stranded = roster.seated() + roster.stranded();
     }
 
     // Every farmer gives a command through its new gateway.
@@ -78,17 +100,23 @@ pub async fn run(crowd: &Crowd, client: &Client, gateway: &Gateway, signal: Sign
     let moves = roster.moves();
     let last = moves.iter().map(|moved| moved.restored - signalled).max().unwrap_or_default();
     let longest = moves.iter().map(|moved| moved.restored - moved.lost).max().unwrap_or_default();
+    let mut restored_answer = Distribution::default();
+    for (_, took) in roster.restored_answers().iter().filter(|(due, _)| *due <= signalled + last) {
+        restored_answer.note(*took);
+    }
     Ok(Outage {
         signal: if kills { "SIGKILL" } else { "SIGTERM" },
-        gateway: gateway.name.clone(),
+        gateway: names(gateways),
         players,
         moved: moves.len(),
         stranded,
         all_playing_s: (stranded == 0).then_some(last.as_secs_f64()),
         longest_interruption_s: longest.as_secs_f64(),
-        handed_over_by_second: by_second(moves, signalled)?,
+        handed_over_by_second: by_second(moves.iter().map(|moved| moved.lost - signalled))?,
         shares: shares(moves),
         resent_commands: tally.resent_commands,
+        restored_answer: Summary::new(&restored_answer, last),
+        restored_by_second: by_second(moves.iter().map(|moved| moved.restored - signalled))?,
         service: service(&tally, time),
         audit,
     })
@@ -103,10 +131,10 @@ async fn audit(client: &Client, ledger: &Ledger) -> Result<VersionAudit, Failure
     Ok(ledger.audit(&versions))
 }
 
-fn by_second(moves: &[Move], signalled: Instant) -> Result<Vec<u32>, Failure> {
+fn by_second(times: impl Iterator<Item = Duration>) -> Result<Vec<u32>, Failure> {
     let mut counts = Vec::new();
-    for moved in moves {
-        let second = usize::try_from((moved.lost - signalled).as_secs())?;
+    for time in times {
+        let second = usize::try_from(time.as_secs())?;
         counts.resize(counts.len().max(second + 1), 0);
         counts[second] += 1;
     }

@@ -41,7 +41,8 @@ impl Ports {
         Ok(Traffic { packets_per_s, syncs_per_s: figure(syncs) / begun.elapsed().as_secs_f64() })
     }
 
-    async fn packets(&self, time: Duration) -> Result<Option<f64>, Failure> {
+    /// The packets between the servers in a second; `None` without `CAP_NET_RAW`.
+    pub async fn packets(&self, time: Duration) -> Result<Option<f64>, Failure> {
         let ports: Vec<u16> = self.0.keys().copied().collect();
         let Some(capture) = Capture::open(&ports, &[])? else {
             sleep(time).await;
