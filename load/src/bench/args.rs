@@ -135,6 +135,15 @@ pub struct IdleArgs {
     /// Seconds to watch
     #[arg(long, default_value_t = 10)]
     pub seconds: u64,
+    /// Nodes; three of them have a replica of each shard
+    #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u32).range(3..))]
+    pub nodes: u32,
+    /// Seconds before the measurement, for the work of the start; idle connections close after 25
+    #[arg(long, value_name = "S", default_value_t = 5)]
+    pub warm_up: u64,
+    /// The `icefarm` to measure, or an .xz file of it [default: the one beside this program]
+    #[arg(long, value_name = "PROGRAM")]
+    pub program: Option<PathBuf>,
 }
 
 #[derive(Debug, Args)]

@@ -1,7 +1,9 @@
 //! `fill`, `idle` and `soak`: the memory of a cluster that is full, that is idle, or that works on the same land over and over.
 
 use super::args::{FillArgs, IdleArgs, SoakArgs};
+use super::crowd::traffic::Ports;
 use super::drive::{Claimants, Claims, Until, do_all};
+use super::program::Program;
 use super::report::{Figures, figures};
 use super::testbed::Testbed;
 use generator::Failure;
@@ -13,8 +15,6 @@ use std::time::{Duration, Instant};
 use tokio::time::sleep;
 use world::{CharacterId, Command, CropId, Deed, FieldId};
 
-/// How long a new cluster takes to finish the work of its start.
-const START_UP_TIME: Duration = Duration::from_secs(5);
 /// The wait after planting, until the last crop is ripe.
 const RIPENING_TIME: Duration = Duration::from_millis(1_500);
 
@@ -46,12 +46,14 @@ pub async fn fill(args: &FillArgs) -> Result<(), Failure> {
 
 /// Shows the memory and CPU of a cluster that does nothing.
 pub async fn idle(args: &IdleArgs) -> Result<(), Failure> {
-    let shape = Shape { shards: args.shards, ..Shape::default() };
+    let program = Program::tested(args.program.as_deref())?;
+    let shape =
+        Shape { nodes: args.nodes, shards: args.shards, program: Some(program.path().to_owned()), ..Shape::default() };
     let bed = Testbed::start(args.common.data.clone(), shape).await?;
-    // Work left over from the start does not count as idling.
-    tokio::time::sleep(START_UP_TIME).await;
+    sleep(Duration::from_secs(args.warm_up)).await;
+    let ports = Ports::of(&bed.meter()?)?;
     let (before, frames) = (Resources::of(&bed.client).await?, total(&bed.client, |node| node.peer_frames).await?);
-    tokio::time::sleep(Duration::from_secs(args.seconds)).await;
+    let packets_per_s = ports.packets(Duration::from_secs(args.seconds)).await?;
     let (after, frames) =
         (Resources::of(&bed.client).await?, total(&bed.client, |node| node.peer_frames).await? - frames);
     let frames = figure(frames) / Duration::from_secs(args.seconds).as_secs_f64();
@@ -60,7 +62,7 @@ pub async fn idle(args: &IdleArgs) -> Result<(), Failure> {
     let nodes = after.nodes.iter().zip(&before.nodes).map(|((node, bytes, cpu), (_, _, earlier))| {
         figures!(node, resident_mb = figure(*bytes) / 1e6, cpu_s = cpu - earlier)
     });
-    args.common.print(&figures!(what, nodes = nodes.collect::<Vec<_>>()))?;
+    args.common.print(&figures!(what, packets_per_s, nodes = nodes.collect::<Vec<_>>()))?;
     bed.finish().await
 }
 

@@ -35,6 +35,9 @@ pub struct GatewayArgs {
     /// Players, each with one operation in flight; purchases have a quarter as many pairs
     #[arg(long, value_name = "N", default_value_t = 1_024, value_parser = clap::value_parser!(u32).range(4..=16_384))]
     pub players: u32,
+    /// Shards, a power of two
+    #[arg(long, value_name = "N", default_value_t = 64, conflicts_with = "sustain")]
+    pub shards: u32,
     /// Send no Accept-Encoding over HTTP
     #[arg(long)]
     pub no_compression: bool,

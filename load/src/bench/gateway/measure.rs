@@ -31,7 +31,7 @@ pub async fn run(
     program: &std::path::Path,
     data: Option<PathBuf>,
 ) -> Result<Run, Failure> {
-    let bed = Testbed::start(data, shape(workload, program)).await?;
+    let bed = Testbed::start(data, Shape { shards: args.shards, ..shape(workload, program) }).await?;
     let run = match workload {
         Workload::Players(path, operation) => players(args, &bed, path, operation).await?,
         Workload::SdkMillion => million(args, &bed).await?,
