@@ -36,6 +36,8 @@ pub struct Used {
     pub cores: Cpu,
     /// The share of this machine's CPU time in use. Near 1, latencies are those of its scheduler.
     pub machine_busy: f64,
+    /// All cores of the machine, also those that this process may not use.
+    pub machine_cores: f64,
 }
 
 /// The counters at one moment.
@@ -97,8 +99,9 @@ impl Reading {
             database: rate(&|cpu| cpu.database),
             generator: rate(&|cpu| cpu.generator),
         };
-        let machine_busy = (now.machine_busy_s - self.machine_busy_s) / (now.machine_total_s - self.machine_total_s);
-        Ok(Used { seconds, cores, machine_busy })
+        let machine_s = now.machine_total_s - self.machine_total_s;
+        let machine_busy = (now.machine_busy_s - self.machine_busy_s) / machine_s;
+        Ok(Used { seconds, cores, machine_busy, machine_cores: (machine_s / seconds).round() })
     }
 }
 

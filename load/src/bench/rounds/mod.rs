@@ -84,7 +84,7 @@ async fn measure(args: &RoundsArgs, program: &Path, shards: u32) -> Result<Vec<R
         let timing = service.rounds_ms(&bed.client, &mut process, WARM_UP_ROUNDS + usize::from(args.rounds));
         let rounds = load.during(timing).await?;
 
-        let Used { seconds, cores, machine_busy } = before.used_since()?;
+        let Used { seconds, cores, machine_busy, .. } = before.used_since()?;
         rows.push(Row {
             service: service.into(),
             shards,

@@ -82,6 +82,6 @@ fn exact_runs_give_their_prices_back() {
 fn a_line_keeps_its_fixed_cost_and_ignores_the_check() {
     let sample = |players, syncs| Sample { players, syncs, ..Sample::default() };
     let fitted = vec![sample(1, 12.0), sample(2, 14.0), sample(4, 18.0)];
-    let series = Series { fitted, others: Vec::new(), check: sample(3, 99.0) };
+    let series = Series { fitted, others: Vec::new(), check: sample(3, 99.0), failed: Vec::new() };
     assert!((series.predict(10.0, |it| it.syncs) - 30.0).abs() < 1e-9);
 }

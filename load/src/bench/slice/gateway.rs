@@ -15,7 +15,7 @@ use generator::Failure;
 use generator::cluster::{Cluster, LIVE_TOML, Shape, icefarm};
 use generator::crowd::{Crowd, Layout, Options, area_of, lay_out};
 use generator::population::rng::Rng;
-use generator::protocol::dialer::Dialer;
+use generator::protocol::dialer::{Dialer, raise_open_file_limit};
 use generator::wait::wait_until;
 use harness::Process;
 use std::collections::BTreeSet;
@@ -25,8 +25,10 @@ use std::process::Command;
 use std::time::Duration;
 use world::grid::CHUNK;
 
-/// A larger share is reached with players who act faster.
-const MAX_SOCKETS: u32 = 4_096;
+/// The files that the driver and the gateway need beside their sockets.
+const SPARE_FILES: u64 = 2_000;
+/// One address has about 28,000 ephemeral ports, and the kernel is slow to find the last free ones.
+const MAX_SOCKETS: u32 = 24_000;
 /// The latency includes the driver's, which has one core for the pages and all other servers.
 const MAX_P99_MS: f64 = 1_000.0;
 const AREAS_PER_GATEWAY: u32 = 280;
@@ -36,7 +38,9 @@ pub const IDLE_PACE: f64 = 0.125;
 /// With a `pace` below 1, the share has more sockets, whose players act more slowly.
 pub async fn run(size: Size, pace: f64, time: Duration) -> Result<Sample, Failure> {
     let players = count(size.gateway_players());
-    let sockets = count(f64::from(players) / pace).min(MAX_SOCKETS);
+    // A share that needs more sockets than the machine allows is reached with players who act faster.
+    let files = u32::try_from(raise_open_file_limit().saturating_sub(SPARE_FILES)).unwrap_or(u32::MAX);
+    let sockets = count(f64::from(players) / pace).min(files.clamp(1, MAX_SOCKETS));
     let pace = f64::from(players) / f64::from(sockets);
     let shards = (2 * size.nodes).next_power_of_two();
     let bed = Testbed::start(None, Shape { nodes: 1, voters: 1, shards, ..Shape::fast_crops() }).await?;
@@ -83,10 +87,7 @@ pub async fn run(size: Size, pace: f64, time: Duration) -> Result<Sample, Failur
             per_command: per_command.collect(),
             ..judged(sample, &crowd)
         };
-        Ok(Sample {
-            packets: count_packets(&[gateway.pid()], time).await?.unwrap_or_else(|| size.gateway_packets()),
-            ..sample
-        })
+        Ok(sample.with_packets(count_packets(&[gateway.pid()], time).await?, size.gateway_packets()))
     };
     let sample = beside(try_join(adjacent.farm(&bed.client), distant.farm(&bed.client)), measuring).await?;
 
@@ -99,11 +100,8 @@ pub async fn run(size: Size, pace: f64, time: Duration) -> Result<Sample, Failur
 /// Adds how the `crowd` was served since its last tally.
 pub fn judged(sample: Sample, crowd: &Crowd) -> Sample {
     let tally = crowd.take_tally();
-    if !tally.errors.is_empty() {
-        eprintln!("       errors: {:?}", tally.errors);
-    }
-    let p99_ms = tally.answer.ms(0.99);
-    Sample { p99_ms, is_held: p99_ms < MAX_P99_MS && tally.errors.is_empty(), ..sample }
+    let sample = sample.require(tally.errors.is_empty(), || format!("errors: {:?}", tally.errors));
+    sample.with_p99(tally.answer.ms(0.99), MAX_P99_MS)
 }
 
 /// Writes a certificate. Returns the `live.toml` that serves it, and a dialer that trusts it.

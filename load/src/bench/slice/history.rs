@@ -44,8 +44,11 @@ pub async fn run(size: Size, share: f64, time: Duration) -> Result<Sample, Failu
         let is_current =
             tokio::time::timeout(MAX_LAG, bed.client.history().synced().end()).await.is_ok_and(|it| it.is_ok());
         let has_read = f64::from(reads.get()) >= MIN_DONE * FEED_READS * f64::from(players) * time.as_secs_f64();
-        let is_held = alone.is_held && read.is_held && is_current && has_read;
-        Ok(Sample { players, is_held, cores: alone.cores, cores_with_reads: read.cores.clone(), ..read })
+        let read = read
+            .require(alone.is_held, || format!("without reads, {}", alone.failures.join("; ")))
+            .require(is_current, || format!("the feed was more than {MAX_LAG:?} behind"))
+            .require(has_read, || "the reads of the feed fell behind".to_owned());
+        Ok(Sample { players, cores: alone.cores, cores_with_reads: read.cores.clone(), ..read })
     };
     let sample = beside(villages.farm(&bed.client), measuring).await?;
 

@@ -18,10 +18,10 @@ const DEFERRED_MESSAGES: f64 = 0.8;
 /// The urgent messages that get a slot at once.
 const ERRANDS: f64 = 0.15;
 
-/// At rest: pings and the lease on a gateway's three other connections to a node; pings on the seven between two nodes, whose own
-/// gateways are clients too; and the probes of a close peer.
+/// At rest: the lease and the pings on a gateway's three other connections to a node, of which a busy gateway closes none; the traffic
+/// between two nodes, whose own gateways have closed their connections; and the probes of a close peer.
 const GATEWAY_AT_REST: f64 = 5.3;
-const PEER_AT_REST: f64 = 11.0;
+const PEER_AT_REST: f64 = 2.7;
 const PROBES: f64 = 20.0;
 const CLOSE_PEERS: f64 = 4.0;
 /// The history service reads a node's slots.
@@ -57,9 +57,14 @@ impl Size {
             + self.relayed_reads()
     }
 
+    /// What two standbys of each shard add to a node, which sends to as many as it hosts. They are counted like followers.
+    pub fn standby_packets(self) -> f64 {
+        2.0 * self.replication()
+    }
+
     /// The grid of the gateways' batches.
     pub fn grid(self) -> Option<pacing::Grid> {
-        pacing::grid_for(count(COMMANDS * self.players_per_link()).into())
+        pacing::grid_for(count(COMMANDS * self.gateway_players()).into())
     }
 
     /// Without batches, the messages of about a millisecond share a turn.

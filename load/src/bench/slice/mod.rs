@@ -43,7 +43,10 @@ const FITTED: usize = 3;
 const CHECKED: f64 = 0.75;
 /// A machine that is this busy would not hold twice the share.
 const MAX_BUSY: f64 = 0.75;
-const SMALLEST_SHARE: f64 = 1.0 / 1_024.0;
+const MAX_SHARE: f64 = 3.0;
+const SMALLEST_SHARE: f64 = 1.0 / 4_096.0;
+/// The history service has the whole world as its share, so its first run is set by players.
+const FIRST_HISTORY_PLAYERS: f64 = 31_250.0;
 /// Worlds with few links: a quiet one, and a busy one.
 const SMALL_WORLDS: [Size; 2] =
     [Size { players: 1_500, nodes: 4, gateways: 3 }, Size { players: 20_000, nodes: 3, gateways: 4 }];
@@ -64,7 +67,7 @@ pub struct SliceArgs {
     /// Measure nothing, and compute the tables from the output of --json
     #[arg(long, value_name = "FILE", conflicts_with_all = ["only", "json", "seconds", "players", "nodes", "gateways"])]
     from: Option<PathBuf>,
-    /// The numbers of players for which the tables plan [default: a tenth of --players, half, all of them, and five times as many]
+    /// The numbers of players for which the tables plan [default: 200000,1000000,2000000,10000000]
     #[arg(long, value_name = "N,..", value_delimiter = ',', value_parser = value_parser!(u32).range(1..))]
     plan: Vec<u32>,
     /// Make one run of this server, and print it as JSON
@@ -131,7 +134,8 @@ async fn measure(args: &SliceArgs) -> Result<Measurements, Failure> {
     for size in SMALL_WORLDS {
         node.others.push(runs.one(Run { size, ..runs.slice(Server::Node, 1.0) }).await?);
     }
-    let history = runs.series(Server::History, 1.0 / 64.0).await?;
+    let history =
+        runs.series(Server::History, (FIRST_HISTORY_PLAYERS / f64::from(args.size.players)).min(0.25)).await?;
 
     let [.., packet_s, wake_up_s] = node.prices(MAIN).0;
     Ok(Measurements {
@@ -171,10 +175,25 @@ impl Run {
             Server::History => history::run(size, share, time).await?,
         };
 
-        let Sample { cores, p99_ms, machine_busy, .. } = &sample;
-        let verdict = if sample.is_held { "" } else { "; the machine does not hold this" };
-        eprintln!("       {cores:.2?}, p99 {p99_ms:.0} ms, machine {machine_busy:.2}{verdict}");
+        let Sample { cores, p99_ms, driver_busy, .. } = &sample;
+        let verdict = if sample.is_held { String::new() } else { format!("; {}", sample.verdict()) };
+        eprintln!("       {cores:.2?}, p99 {p99_ms:.0} ms, driver {driver_busy:.2}{verdict}");
         Ok(Sample { share, ..sample })
+    }
+
+    /// Like [`Run::measure`], but a run that breaks off is a failed one: too large a share may end with a time-out.
+    async fn attempt(self) -> Result<Sample, Failure> {
+        Ok(self.measure().await.unwrap_or_else(|error| {
+            eprintln!("       the run broke off: {error}");
+            let size = self.size.scaled(self.share);
+            let players = match self.server {
+                Server::Node => size.node_players(),
+                Server::Gateway => size.gateway_players(),
+                Server::History => size.players.into(),
+            };
+            let failures = vec![error.to_string()];
+            Sample { share: self.share, players: habits::count(players), failures, ..Sample::default() }
+        }))
     }
 }
 
@@ -194,19 +213,33 @@ impl Runs {
         self.journal.get_or_run(format!("{run:?}"), Box::pin(run.measure())).await
     }
 
+    async fn attempt(&mut self, run: Run) -> Result<Sample, Failure> {
+        self.journal.get_or_run(format!("{run:?}"), Box::pin(run.attempt())).await
+    }
+
     /// Raises the share for as long as this machine holds it. If that gives fewer than three runs, it adds smaller ones.
     async fn series(&mut self, server: Server, first: f64) -> Result<Series, Failure> {
         // A node batches, so it may hold much more on a busy machine. Small steps find its capacity.
         let is_node = server == Server::Node;
         let has_room = |last: &Sample| (is_node || last.machine_busy < MAX_BUSY) && last.leaves_memory;
         let mut fitted = Vec::new();
+        let mut failed = Vec::new();
         let mut share = first;
-        while share <= 2.0 && fitted.last().is_none_or(has_room) {
-            let sample = self.one(self.slice(server, share)).await?;
-            if !sample.is_held {
-                break;
+        let mut misses = 0;
+        while share <= MAX_SHARE && fitted.last().is_none_or(has_room) {
+            let sample = self.attempt(self.slice(server, share)).await?;
+            if sample.is_held {
+                misses = 0;
+                fitted.push(sample);
+            } else {
+                // If neither side was full, a stall of the machine may have spoiled the run, so one more share is tried.
+                misses += 1;
+                let is_conclusive = sample.bottleneck().is_some() || misses > 1 || !is_node;
+                failed.push(sample);
+                if is_conclusive {
+                    break;
+                }
             }
-            fitted.push(sample);
             share = if is_node { share + 0.25 } else { 2.0 * share };
         }
 
@@ -214,15 +247,18 @@ impl Runs {
         while fitted.len() < FITTED {
             share /= 2.0;
             if share < SMALLEST_SHARE {
-                return Err(Missed(format!("{server:?}: this machine holds no three shares")).into());
+                let why = failed.last().map(Sample::verdict).unwrap_or_default();
+                return Err(Missed(format!("{server:?}: this machine holds no three shares: {why}")).into());
             }
-            let sample = self.one(self.slice(server, share)).await?;
+            let sample = self.attempt(self.slice(server, share)).await?;
             if sample.is_held {
                 fitted.insert(0, sample);
+            } else {
+                failed.push(sample);
             }
         }
 
         let check = self.one(self.slice(server, CHECKED * fitted[fitted.len() - 1].share)).await?;
-        Ok(Series { fitted, others: Vec::new(), check })
+        Ok(Series { fitted, others: Vec::new(), check, failed })
     }
 }

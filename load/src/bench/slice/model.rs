@@ -15,8 +15,14 @@ const MAX_SOCKETS: f64 = 100_000.0;
 /// The load of the busiest node and of the fullest gateway, relative to the mean. The planner and the routing by area tolerate so much.
 const NODE_SKEW: f64 = 1.1;
 const GATEWAY_SKEW: f64 = 1.2;
-/// Newcomers may add this part to the load of a node or a gateway.
-const FOR_ARRIVALS: f64 = 0.25;
+/// A plan has this many equal zones, and holds while one of them is down.
+const ZONES: u32 = 3;
+/// Newcomers may raise the load of a gateway's threads to this.
+const BUSY_WITH_ARRIVALS: f64 = 0.8;
+/// A standby in each of two other regions joins a shard's three voters. It is counted at the mean cost of a voter, which is more than its own.
+const WITH_STANDBYS: f64 = 5.0 / 3.0;
+/// The CPU time of all servers for a player who returns. The gateway is charged all of it.
+const RETURN_S: f64 = 0.0007;
 const MAX_NODES: u32 = 1_000;
 const MAX_GATEWAYS: u32 = 2_048;
 const MAX_HISTORY_PROCESSES: u32 = 64;
@@ -54,14 +60,26 @@ impl<'a> Model<'a> {
         Self { measured, node: measured.node.prices(ALL), gateway: measured.gateway.prices(ALL), capacity }
     }
 
+    /// The plan for one region.
+    pub fn plan(&self, players: u32) -> Plan<'_> {
+        self.plan_with(players, 1)
+    }
+
+    /// The plan for three equal regions, each with three zones and with a standby of the other regions' shards.
+    pub fn plan_for_regions(&self, players: u32) -> Plan<'_> {
+        self.plan_with(players, 3)
+    }
+
     /// The plan with the fewest nodes that suffice, which also has the fewest links and machines. Each node adds links to all others, so
     /// no number may suffice. The plan then has the least loaded nodes.
-    pub fn plan(&self, players: u32) -> Plan<'_> {
-        let mut next = Plan { model: self, size: Size { players, nodes: 3, gateways: 2 }, history_processes: 2 };
+    fn plan_with(&self, players: u32, regions: u32) -> Plan<'_> {
+        let step = regions * (ZONES - 1);
+        let size = Size { players, nodes: step, gateways: step };
+        let mut next = Plan { model: self, size, history_processes: ZONES - 1, regions };
         next.add_services();
         let mut best = next;
-        while best.of_capacity() > OF_CAPACITY && next.size.nodes < MAX_NODES {
-            next.size.nodes += 1;
+        while best.of_capacity() > OF_CAPACITY && in_all_zones(next.size.nodes + step) <= MAX_NODES {
+            next.size.nodes += step;
             next.add_services();
             if next.of_capacity() < best.of_capacity() {
                 best = next;
@@ -71,35 +89,63 @@ impl<'a> Model<'a> {
     }
 }
 
-/// The processes for some number of players.
+/// The processes or machines of all zones, given those that are left while one is down.
+fn in_all_zones(left: u32) -> u32 {
+    left.div_ceil(ZONES - 1) * ZONES
+}
+
+/// The processes for some number of players. All loads are those while a zone is down.
 #[derive(Clone, Copy, Debug)]
 pub struct Plan<'a> {
     model: &'a Model<'a>,
+    /// The processes of the zones that are up.
     size: Size,
     history_processes: u32,
+    regions: u32,
 }
 
 impl Plan<'_> {
-    pub fn size(&self) -> Size {
-        self.size
+    pub fn players(&self) -> u32 {
+        self.size.players
+    }
+
+    pub fn nodes(&self) -> u32 {
+        in_all_zones(self.size.nodes)
+    }
+
+    pub fn gateways(&self) -> u32 {
+        in_all_zones(self.size.gateways)
     }
 
     pub fn history_processes(&self) -> u32 {
-        self.history_processes
+        in_all_zones(self.history_processes)
     }
 
     fn add_services(&mut self) {
-        while self.size.gateways < MAX_GATEWAYS && (self.gateway_thread() > BUSY || self.sockets() > MAX_SOCKETS) {
-            self.size.gateways += 1;
+        while self.gateways() < MAX_GATEWAYS && (self.gateway_thread() > BUSY || self.sockets() > MAX_SOCKETS) {
+            self.size.gateways += self.regions * (ZONES - 1);
         }
-        while self.history_processes < MAX_HISTORY_PROCESSES && self.query_thread() > BUSY {
-            self.history_processes += 1;
+        while self.history_processes() < MAX_HISTORY_PROCESSES && self.query_thread() > BUSY {
+            self.history_processes += ZONES - 1;
         }
+    }
+
+    /// The load of a node that has `factor` times the mean.
+    fn node_load(&self, factor: f64) -> Load {
+        let size = self.size.scaled(factor);
+        let load = size.node_load();
+        let to_standbys = if self.regions > 1 { size.standby_packets() } else { 0.0 };
+        Load { commands: self.replication() * load.commands, packets: load.packets + to_standbys, ..load }
+    }
+
+    /// The replicas of a shard, relative to the three of the slice.
+    fn replication(&self) -> f64 {
+        if self.regions > 1 { WITH_STANDBYS } else { 1.0 }
     }
 
     /// A figure of the busiest node.
     pub fn node(&self, figure: impl Fn(&Sample) -> f64) -> f64 {
-        self.model.measured.node.predict(NODE_SKEW * self.size.node_players(), figure)
+        self.model.measured.node.predict(NODE_SKEW * self.replication() * self.size.node_players(), figure)
     }
 
     pub fn history(&self, figure: impl Fn(&Sample) -> f64) -> f64 {
@@ -107,18 +153,18 @@ impl Plan<'_> {
     }
 
     pub fn node_cores(&self) -> f64 {
-        self.model.node.cores(self.size.scaled(NODE_SKEW).node_load())
+        self.model.node.cores(self.node_load(NODE_SKEW))
     }
 
     /// The busiest node's load, as a part of its capacity. More links than the slice has lower that capacity: the node is taken to be
     /// full when it needs as much CPU as in the largest run.
     pub fn of_capacity(&self) -> f64 {
         let Model { measured, node, capacity, .. } = self.model;
-        let full = self.size.scaled(NODE_SKEW / OF_CAPACITY);
-        let held = measured.size.scaled(capacity.share);
+        let full = self.node_load(NODE_SKEW / OF_CAPACITY);
+        let held = measured.size.scaled(capacity.share).node_load();
 
-        let by_players = full.node_players() / held.node_players();
-        let by_cores = node.cores(full.node_load()) / node.cores(held.node_load());
+        let by_players = full.commands / held.commands;
+        let by_cores = node.cores(full) / node.cores(held);
         OF_CAPACITY * by_players.max(by_cores)
     }
 
@@ -144,18 +190,44 @@ impl Plan<'_> {
         ends / 2.0 / (COMMANDS * f64::from(size.players))
     }
 
-    /// The newcomers in a second for whom both nodes and gateways have CPU.
+    /// The newcomers in a second for whom both nodes and gateways have idle CPU, while the planned players play.
     pub fn arrivals(&self) -> Option<f64> {
         let [node_s, gateway_s] = self.model.measured.whole.as_ref()?.arrival_s;
         let [nodes, gateways] = self.total_cores();
-        Some(FOR_ARRIVALS * (nodes / node_s).min(gateways / gateway_s))
+        let idle_in_nodes = f64::from(self.size.nodes) * self.model.capacity.cores_of(ALL) - nodes;
+        let idle_in_gateways = f64::from(self.size.gateways) * GATEWAY_THREADS * BUSY_WITH_ARRIVALS - gateways;
+        Some((idle_in_nodes / node_s).min(idle_in_gateways / gateway_s)).filter(|rate| *rate > 0.0)
+    }
+
+    /// The seconds until the players of the fullest gateway are back, after all gateways have restarted. Its threads admit them at their
+    /// pace, or as fast as the CPU allows that those who are back leave.
+    pub fn return_s(&self) -> f64 {
+        let pace = GATEWAY_THREADS * pacing::RETURNS_PER_TICK as f64 * 1e3 / pacing::RETURN_TICK_MS as f64;
+        let by_cpu = GATEWAY_THREADS * (1.0 - self.gateway_thread()) / RETURN_S;
+        self.sockets() / pace.min(by_cpu)
+    }
+
+    /// The nodes that share a machine, its disk and its network interface.
+    pub fn nodes_per_machine(&self) -> f64 {
+        (f64::from(self.nodes()) / f64::from(self.machines()[0])).ceil()
+    }
+
+    /// The packets of the busiest node in a second, in both directions.
+    pub fn node_packets(&self) -> f64 {
+        self.node_load(NODE_SKEW).packets
+    }
+
+    /// The bytes of those packets; `None` if the slices could not count them.
+    pub fn node_packet_bytes(&self) -> Option<f64> {
+        let Sample { packets, packet_bytes, .. } = self.model.capacity;
+        (*packet_bytes > 0.0).then(|| self.node_packets() * packet_bytes / packets)
     }
 
     /// Of all nodes, and of all gateways.
     fn total_cores(&self) -> [f64; 2] {
         let Self { model, size, .. } = self;
         [
-            f64::from(size.nodes) * model.node.cores(size.node_load()),
+            f64::from(size.nodes) * model.node.cores(self.node_load(1.0)),
             f64::from(size.gateways) * model.gateway.cores(size.gateway_load()),
         ]
     }
@@ -179,7 +251,7 @@ impl Plan<'_> {
         self.history(|it| of(&it.cores_with_reads, POSTGRES))
     }
 
-    /// The machines for nodes, for gateways, and for the history service with its database. One of each kind may fail.
+    /// The machines for nodes, for gateways, and for the history service with its database, in all zones.
     pub fn machines(&self) -> [u32; 3] {
         let machines = |cores: f64| count((cores / BUSY / MACHINE_CORES).ceil());
         // Only the holder follows the cluster. The other processes serve reads, and one has room to take over.
@@ -187,7 +259,8 @@ impl Plan<'_> {
         let [nodes, gateways] = self.total_cores();
         // A node was measured on a core of its own, so it gets one.
         let nodes = nodes.max(BUSY * f64::from(self.size.nodes));
-        [machines(nodes).max(3), machines(gateways).max(2), machines(history).max(2)]
+        let in_regions = |cores: f64| self.regions * in_all_zones(machines(cores / f64::from(self.regions)));
+        [in_regions(nodes), in_regions(gateways), in_all_zones(machines(history))]
     }
 }
 

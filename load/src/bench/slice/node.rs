@@ -69,18 +69,18 @@ pub async fn run(size: Size, time: Duration) -> Result<Sample, Failure> {
         Sample::warm_up(time).await;
         let before = figures(&bed.client).await?;
         let sample = villages.sample(Meter::of(&[pid]), time).await?;
+        let p99_ms = sample.p99_ms;
+        let sample = sample.with_p99(p99_ms, MAX_P99_MS);
         let after = figures(&bed.client).await?;
 
         let rate = |of: fn(&NodeFigures) -> u64| (of(&after) - of(&before)) as f64 / time.as_secs_f64();
         Ok(Sample {
             players,
             links: size.nodes - 1 + size.gateways,
-            packets: count_packets(&[pid], time).await?.unwrap_or_else(|| size.node_packets()),
             peer_frames: rate(|it| it.peer_frames),
             syncs: rate(|it| it.syncs),
             log_bytes: rate(|it| it.log_bytes),
-            is_held: sample.is_held && sample.p99_ms <= MAX_P99_MS,
-            ..sample
+            ..sample.with_packets(count_packets(&[pid], time).await?, size.node_packets())
         })
     };
     let sample = beside(load, measuring).await?;

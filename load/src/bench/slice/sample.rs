@@ -3,7 +3,7 @@
 use super::fit::Load;
 use super::habits::{COMMANDS, LINGER, count};
 use crate::bench::meter::{Meter, private_bytes};
-use crate::bench::packets::{Capture, Route};
+use crate::bench::packets::{Capture, Flow, Route};
 use clap::{Args, value_parser};
 use generator::Failure;
 use generator::common::hardware::{Hardware, hardware};
@@ -24,17 +24,27 @@ pub const WRITER: &str = "writer";
 /// A share is held if this part of its work is done.
 pub const MIN_DONE: f64 = 0.97;
 
+/// A core that is this busy delays commands.
+const FULL: f64 = 0.85;
+
+/// The side of a run that has run out of CPU. The driver is the load and all stand-ins, so a full one says nothing about the server.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Bottleneck {
+    Server,
+    Driver,
+}
+
 /// The world that is sliced.
 #[derive(Clone, Copy, Debug, Args, Serialize, Deserialize)]
 pub struct Size {
     /// Simultaneous players; there are ten times as many accounts
-    #[arg(long, value_name = "N", default_value_t = 2_000_000, value_parser = value_parser!(u32).range(1_000..=20_000_000))]
+    #[arg(long, value_name = "N", default_value_t = 10_000_000, value_parser = value_parser!(u32).range(1_000..=20_000_000))]
     pub players: u32,
-    /// The nodes that share them
-    #[arg(long, value_name = "N", default_value_t = 100, value_parser = value_parser!(u32).range(3..=1_000))]
+    /// The nodes that share them, without those of a zone that is down
+    #[arg(long, value_name = "N", default_value_t = 400, value_parser = value_parser!(u32).range(3..=1_000))]
     pub nodes: u32,
     /// The gateways that share them
-    #[arg(long, value_name = "N", default_value_t = 32, value_parser = value_parser!(u32).range(2..=2_048))]
+    #[arg(long, value_name = "N", default_value_t = 120, value_parser = value_parser!(u32).range(2..=2_048))]
     pub gateways: u32,
 }
 
@@ -105,6 +115,9 @@ pub struct Series {
     pub others: Vec<Sample>,
     /// No price is fitted to this run.
     pub check: Sample,
+    /// The runs that did not hold their share, in the order in which they ran.
+    #[serde(default)]
+    pub failed: Vec<Sample>,
 }
 
 /// The runs of a series whose packets were not counted.
@@ -127,6 +140,8 @@ pub struct Sample {
     pub links: u32,
     /// To and from those, in a second. Without `CAP_NET_RAW`, it is what the model expects.
     pub packets: f64,
+    /// Of those packets, with the headers of IP and UDP; zero without `CAP_NET_RAW`.
+    pub packet_bytes: f64,
     /// Of a gateway: its reads and its new subscriptions for each command.
     pub per_command: BTreeMap<String, f64>,
     pub cores: Cores,
@@ -140,7 +155,12 @@ pub struct Sample {
     /// Of the commands.
     pub p99_ms: f64,
     pub is_held: bool,
+    /// Why the share was not held.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub failures: Vec<String>,
     pub machine_busy: f64,
+    /// The mean load of the cores that the measured server does not have to itself.
+    pub driver_busy: f64,
     /// Whether the machine has the memory for twice the share.
     pub leaves_memory: bool,
 }
@@ -164,7 +184,57 @@ impl Sample {
         let memory_bytes = private_bytes(&meter.servers)? / meter.servers.len() as u64;
         // The other processes of a run take about three times as much.
         let leaves_memory = 8 * memory_bytes < hardware().memory_bytes;
-        Ok(Self { cores, memory_bytes, machine_busy: used.machine_busy, leaves_memory, ..Self::default() })
+        let driver_busy =
+            (used.machine_busy * used.machine_cores - of(&cores, ALL)) / (used.machine_cores - 1.0).max(1.0);
+        Ok(Self {
+            cores,
+            memory_bytes,
+            is_held: true,
+            machine_busy: used.machine_busy,
+            driver_busy,
+            leaves_memory,
+            ..Self::default()
+        })
+    }
+
+    /// Records the p99 of the commands, which must not exceed `limit_ms`.
+    pub fn with_p99(self, p99_ms: f64, limit_ms: f64) -> Self {
+        Self { p99_ms, ..self }.require(p99_ms <= limit_ms, || format!("the p99 was {p99_ms:.0} ms"))
+    }
+
+    /// Unless `holds`, the run has failed for this reason.
+    pub fn require(mut self, holds: bool, otherwise: impl FnOnce() -> String) -> Self {
+        if !holds {
+            self.is_held = false;
+            self.failures.push(otherwise());
+        }
+        self
+    }
+
+    /// Which side of a run has used up its cores, if either has.
+    pub fn bottleneck(&self) -> Option<Bottleneck> {
+        if self.cores_of(ALL) >= FULL {
+            Some(Bottleneck::Server)
+        } else {
+            (self.driver_busy >= FULL).then_some(Bottleneck::Driver)
+        }
+    }
+
+    /// Why the run has failed, for people.
+    pub fn verdict(&self) -> String {
+        let side = match self.bottleneck() {
+            Some(Bottleneck::Server) => "the server is full",
+            Some(Bottleneck::Driver) => "the driver is full",
+            None if self.cores.is_empty() => "nothing was measured",
+            None => "neither side is full",
+        };
+        format!("{side}: {}", self.failures.join("; "))
+    }
+
+    /// Sets the packets that were counted, or else those that the model `expects`.
+    pub fn with_packets(self, counted: Option<Flow>, expects: f64) -> Self {
+        let Flow { packets, bytes } = counted.unwrap_or(Flow { packets: expects, bytes: 0.0 });
+        Self { packets, packet_bytes: bytes, ..self }
     }
 
     pub fn cores_of(&self, threads: &str) -> f64 {
@@ -181,16 +251,18 @@ pub fn of(cores: &Cores, name: &str) -> f64 {
 }
 
 /// The mean packets of these processes in a second; `None` without `CAP_NET_RAW`. Counting costs the senders CPU, so it follows a sample.
-pub async fn count_packets(pids: &[u32], time: Duration) -> Result<Option<f64>, Failure> {
+pub async fn count_packets(pids: &[u32], time: Duration) -> Result<Option<Flow>, Failure> {
     let ports = pids.iter().map(|pid| procfs::udp_ports(*pid)).collect::<Result<Vec<_>, _>>()?.concat();
     let Some(capture) = Capture::open(&ports, &[])? else { return Ok(None) };
 
-    let mut total = 0.0;
+    let mut total = Flow::default();
     for (route, flow) in capture.over(time / 5).await? {
         let (Route::Udp { from, to } | Route::Tcp { from, to }) = route;
-        total += flow.packets * [from, to].iter().filter(|port| ports.contains(port)).count() as f64;
+        let weight = [from, to].iter().filter(|port| ports.contains(port)).count() as f64 / pids.len() as f64;
+        total.packets += weight * flow.packets;
+        total.bytes += weight * flow.bytes;
     }
-    Ok(Some(total / pids.len() as f64))
+    Ok(Some(total))
 }
 
 /// Runs `work` beside a `load` that ends only with a failure.
@@ -202,4 +274,16 @@ pub async fn beside<L, T>(
         Err(failure) = load => Err(failure),
         result = work => result,
     }
+}
+
+#[test]
+fn a_failed_run_names_the_side_that_was_full() {
+    let verdict = |server, driver_busy| {
+        let run = Sample { cores: [(ALL.to_owned(), server)].into(), driver_busy, ..Sample::default() };
+        run.require(false, || "late".to_owned()).verdict()
+    };
+    assert_eq!(
+        [verdict(0.95, 0.5), verdict(0.4, 0.97), verdict(0.4, 0.5)],
+        ["the server is full: late", "the driver is full: late", "neither side is full: late"]
+    );
 }

@@ -10,29 +10,38 @@ use generator::common::grouped;
 use generator::common::hardware::Hardware;
 use generator::table::Table;
 
-/// Without numbers of `players`, it plans for some around the measured one.
+const USUAL_PLAYERS: [u32; 4] = [200_000, 1_000_000, 2_000_000, 10_000_000];
+
+/// Without numbers of `players`, it plans for those of the guide.
 pub fn render(measured: &Measurements, players: &[u32]) -> String {
     let Size { players: sliced, nodes, gateways } = measured.size;
-    let usual = [sliced / 10, sliced / 2, sliced, sliced.saturating_mul(5)];
-    let players = if players.is_empty() { &usual } else { players };
+    let players = if players.is_empty() { &USUAL_PLAYERS } else { players };
     let model = Model::new(measured);
     let plans: Vec<Plan<'_>> = players.iter().map(|players| model.plan(*players)).collect();
 
     let Hardware { cpu, cores, .. } = &measured.hardware;
     format!(
         "{}\nMeasured on {cores} cores ({cpu}), as slices of {} players on {nodes} nodes and {gateways} gateways.\n\
-         A node's capacity is at least {} players.\n\n{}\n{}{}",
-        projection(&plans),
+         A node's capacity is at least {} players.{}\n\n{}\n{}{}",
+        projection(&model, &plans),
         grouped(sliced.into()),
         grouped(model.capacity.players.into()),
+        first_miss(&model),
         prices(&model),
         runs(&model),
         counts(measured).map_or_else(String::new, |table| format!("\n{table}")),
     )
 }
 
-fn projection(plans: &[Plan<'_>]) -> Table {
-    let headings = plans.iter().map(|plan| format!("{} players", grouped(plan.size().players.into())));
+/// Why the node's smallest run above its capacity has failed.
+fn first_miss(model: &Model<'_>) -> String {
+    let above = model.measured.node.failed.iter().filter(|run| run.players > model.capacity.players);
+    let describe = |run: &Sample| format!(" With {}, {}.", grouped(run.players.into()), run.verdict());
+    above.min_by_key(|run| run.players).map_or_else(String::new, describe)
+}
+
+fn projection(model: &Model<'_>, plans: &[Plan<'_>]) -> Table {
+    let headings = plans.iter().map(|plan| format!("{} players", grouped(plan.players().into())));
     let mut table = Table::new(std::iter::once("projection".to_owned()).chain(headings));
     let mut row = |name: &str, cell: &dyn Fn(&Plan<'_>) -> String| table.row(name, plans.iter().map(cell));
     let size = |bytes| quantity(bytes, "B");
@@ -41,22 +50,36 @@ fn projection(plans: &[Plan<'_>]) -> Table {
     row(&format!("**machines of {MACHINE_CORES} cores**"), &|it| format!("**{}**", it.machines().iter().sum::<u32>()));
     row("for nodes, gateways, history", &|it| it.machines().map(|count| count.to_string()).join(", "));
     row("newcomers in a second", &|it| it.arrivals().map_or_else(String::new, rough));
+    row("all return after a restart", &|it| format!("{} s", rough(it.return_s())));
     row("packets for each command", &|it| rough(it.packets_per_command()));
     row("**nodes**; shards", &|it| {
-        format!("{}; {}", grouped(it.size().nodes.into()), grouped(shards_for(it.size().nodes).into()))
+        format!("{}; {}", grouped(it.nodes().into()), grouped(shards_for(it.nodes()).into()))
     });
     row("the busiest: cores, memory", &|it| format!("{}, {}", rough(it.node_cores()), size(it.node(memory))));
-    row("its log", &|it| format!("{}/s", size(it.node(|it| it.log_bytes))));
     row("its load, of its capacity", &|it| up_to(OF_CAPACITY, it.of_capacity()));
-    row("**gateways**", &|it| grouped(it.size().gateways.into()));
+    row("nodes on a machine", &|it| rough(it.nodes_per_machine()));
+    row("its disk: syncs, log", &|it| {
+        let of_machine = |figure: fn(&Sample) -> f64| it.nodes_per_machine() * it.node(figure);
+        format!("{}/s, {}/s", rough(of_machine(|it| it.syncs)), size(of_machine(|it| it.log_bytes)))
+    });
+    row("its network: packets, bytes", &|it| {
+        let bytes = it.node_packet_bytes().map(|bytes| format!(", {}/s", size(it.nodes_per_machine() * bytes)));
+        format!("{}/s{}", rough(it.nodes_per_machine() * it.node_packets()), bytes.unwrap_or_default())
+    });
+    row("**gateways**", &|it| grouped(it.gateways().into()));
     row("the fullest: sockets, memory", &|it| format!("{}, {}", rough(it.sockets()), size(it.gateway_bytes())));
     row("each of its four threads", &|it| up_to(BUSY, it.gateway_thread()));
     row("**history processes**", &|it| it.history_processes().to_string());
-    row("events", &|it| format!("{}/s", rough(COMMANDS * f64::from(it.size().players))));
+    row("events", &|it| format!("{}/s", rough(COMMANDS * f64::from(it.players()))));
     row("the holder: cores, memory", &|it| format!("{}, {}", rough(it.holder(ALL)), size(it.history(memory))));
     row("its writer", &|it| up_to(BUSY, it.writer_thread()));
     row("its busiest other thread", &|it| up_to(BUSY, it.query_thread()));
     row("PostgreSQL: cores", &|it| rough(it.database_cores()));
+
+    let regions = |it: &Plan<'_>| model.plan_for_regions(it.players());
+    row("**in three regions: machines**", &|it| regions(it).machines().iter().sum::<u32>().to_string());
+    row("nodes, gateways", &|it| [regions(it).nodes(), regions(it).gateways()].map(|it| grouped(it.into())).join(", "));
+    row("a node's load, of its capacity", &|it| up_to(OF_CAPACITY, regions(it).of_capacity()));
     table
 }
 
@@ -74,7 +97,8 @@ fn runs(model: &Model<'_>) -> Table {
         let counts =
             [f64::from(run.links), run.packets].map(|count| if count > 0.0 { rough(count) } else { String::new() });
         let [links, packets] = counts;
-        let p99 = format!("{} ms{}", rough(run.p99_ms), if run.is_held { "" } else { ", not held" });
+        let verdict = if run.is_held { String::new() } else { format!("; {}", run.verdict()) };
+        let p99 = format!("{} ms{verdict}", rough(run.p99_ms));
         table.row(name, [grouped(run.players.into()), links, packets, percent(run.cores_of(threads)), predicted, p99]);
     };
 
@@ -89,10 +113,14 @@ fn runs(model: &Model<'_>) -> Table {
             row(&format!("{name}{idle}"), run, ALL, percent(prices.cores(run.load())));
         }
         row(&format!("{name}, not fitted"), &series.check, ALL, percent(prices.cores(series.check.load())));
+        for run in &series.failed {
+            row(&format!("{name}, not held"), run, ALL, percent(prices.cores(run.load())));
+        }
     }
 
     let fitted = history.fitted.iter().map(|run| ("history's writer", run));
-    for (name, run) in fitted.chain([("the same, not fitted", &history.check)]) {
+    let failed = history.failed.iter().map(|run| ("the same, not held", run));
+    for (name, run) in fitted.chain([("the same, not fitted", &history.check)]).chain(failed) {
         row(name, run, WRITER, percent(history.predict(run.players.into(), |it| it.cores_of(WRITER))));
     }
 

@@ -150,8 +150,9 @@ impl Villages {
         let sample = Sample::take(meter, time).await?;
 
         let latency = self.latency.borrow();
-        let is_held = self.done.get() as f64 >= MIN_DONE * self.rate() * time.as_secs_f64();
-        Ok(Sample { p99_ms: latency.ms(0.99), is_held, ..sample })
+        let done = self.done.get() as f64 / (self.rate() * time.as_secs_f64());
+        let sample = sample.require(done >= MIN_DONE, || format!("{:.0} % of the commands were done", 100.0 * done));
+        Ok(Sample { p99_ms: latency.ms(0.99), ..sample })
     }
 
     fn rate(&self) -> f64 {

@@ -48,13 +48,12 @@ pub async fn run(size: Size, time: Duration) -> Result<Whole, Failure> {
     let node = Sample {
         players: count(size.node_players()),
         links: nodes - 1 + gateways,
-        packets: count_packets(&meter.servers, time).await?.unwrap_or(0.0),
         p99_ms: gateway.p99_ms,
         is_held: gateway.is_held,
-        ..node
+        ..node.with_packets(count_packets(&meter.servers, time).await?, 0.0)
     };
-    let packets = count_packets(&meter.gateways, time).await?.unwrap_or(0.0);
-    let gateway = Sample { players: count(size.gateway_players()), links: nodes, packets, ..gateway };
+    let gateway = gateway.with_packets(count_packets(&meter.gateways, time).await?, 0.0);
+    let gateway = Sample { players: count(size.gateway_players()), links: nodes, ..gateway };
 
     pages.shutdown().await;
     bed.discard().await?;
