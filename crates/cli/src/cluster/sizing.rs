@@ -2,14 +2,14 @@
 
 use placement::PolicyBook;
 
-/// The guide's plan for two million players on cores of 2 GHz, rounded.
-const PLAYERS_PER_NODE: usize = 14_000;
+/// The guide's plan for two million players, rounded.
+const PLAYERS_PER_NODE: usize = 22_000;
 const PLAYERS_PER_GATEWAY: usize = 50_000;
 /// With fewer, the planner cannot balance the nodes within a tenth.
 const MIN_SHARDS_PER_NODE: usize = 8;
 
 /// A million fields is the largest split that the guide has measured: the node's other shards wait for less than 0.1 s. A thousand
-/// commands a second are those of 25,000 players, which is the capacity of a whole node.
+/// commands a second are those of 25,000 players, which is more than a whole node is planned for.
 const SPLIT_LIMITS: &str = "
 # A shard above one of these limits is split; 0 means never. `icefarm admin policy apply` changes them.
 [[policies]]

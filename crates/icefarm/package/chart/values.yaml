@@ -1,7 +1,7 @@
 # docs/kubernetes.md has the commands.
 
-# The output of `icefarm cluster helm-values`. It also determines the number of nodes. Plan a node for each 14,000 players online, and 8 to
-# 16 shards for each node: 144 nodes and 2,048 shards for two million players. See docs/sizing.md.
+# The output of `icefarm cluster helm-values`. It also determines the number of nodes. Plan a node for each 22,000 players online, and 8 to
+# 16 shards for each node: 90 nodes and 1,024 shards for two million players. See docs/sizing.md.
 cluster: {}
 
 # An image of the release archive's Containerfile, as REPOSITORY:TAG.

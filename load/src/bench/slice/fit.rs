@@ -17,6 +17,10 @@ pub struct Load {
 }
 
 impl Load {
+    pub fn times(self, factor: f64) -> Self {
+        Self { commands: factor * self.commands, sockets: factor * self.sockets, packets: factor * self.packets }
+    }
+
     fn terms(self) -> [f64; 4] {
         [self.commands, self.sockets, self.packets, self.packets / (1.0 + self.packets * WAKE_UP_S)]
     }
@@ -82,6 +86,7 @@ fn exact_runs_give_their_prices_back() {
 fn a_line_keeps_its_fixed_cost_and_ignores_the_check() {
     let sample = |players, syncs| Sample { players, syncs, ..Sample::default() };
     let fitted = vec![sample(1, 12.0), sample(2, 14.0), sample(4, 18.0)];
-    let series = Series { fitted, others: Vec::new(), check: sample(3, 99.0), failed: Vec::new() };
+    let check = sample(3, 99.0);
+    let series = Series { fitted, others: Vec::new(), check, throttled: Vec::new(), failed: Vec::new() };
     assert!((series.predict(10.0, |it| it.syncs) - 30.0).abs() < 1e-9);
 }

@@ -29,6 +29,8 @@ use world::grid::CHUNK;
 const SPARE_FILES: u64 = 2_000;
 /// One address has about 28,000 ephemeral ports, and the kernel is slow to find the last free ones.
 const MAX_SOCKETS: u32 = 24_000;
+/// By default, the gateway keeps up to half of its files for HTTP connections. Only pages that arrive have one.
+const CONNECTIONS: u32 = 512;
 /// The latency includes the driver's, which has one core for the pages and all other servers.
 const MAX_P99_MS: f64 = 1_000.0;
 const AREAS_PER_GATEWAY: u32 = 280;
@@ -124,6 +126,7 @@ pub fn with_tls(cluster: &Cluster) -> Result<(String, Dialer), Failure> {
 /// Starts a gateway that takes the `relays` for its cluster. The options lead a crowd to it.
 async fn start(cluster: &Cluster, relays: &Relays) -> Result<(Process, Options), Failure> {
     let (live, dialer) = with_tls(cluster)?;
+    let live = format!("{live}sockets = {}\nconnections = {CONNECTIONS}\n", MAX_SOCKETS + CONNECTIONS);
     let address = cluster.ports().spare()?;
     let file = cluster.add_gateway(address, &live)?;
     let mut config: toml::Table = fs::read_to_string(&file)?.parse()?;

@@ -8,7 +8,7 @@
 //! | `far_peers`, `relays` | stand-ins for its nodes, towards a node and towards a gateway |
 //! | `node`, `gateway`, `history` | one run of each kind of server |
 //! | `whole` | the real cluster that checks the model |
-//! | `sample`, `pinning`, `journal` | what a run measures, on which core, and which runs have finished |
+//! | `sample`, `pinning`, `throttle`, `journal` | what a run measures, on how much of which core, and which runs have finished |
 //! | `links`, `fit` | the packets of a world, and the prices that the runs give (pure) |
 //! | `model`, `tables` | the projection (pure), and its Markdown |
 
@@ -25,6 +25,7 @@ mod pinning;
 mod relays;
 mod sample;
 mod tables;
+mod throttle;
 mod viewers;
 mod villages;
 mod whole;
@@ -33,20 +34,21 @@ use clap::{Args, ValueEnum, value_parser};
 use generator::common::hardware::hardware;
 use generator::{Failure, Missed, Usage, say};
 use journal::Journal;
-use sample::{MAIN, Measurements, Sample, Series, Size};
+use sample::{Bottleneck, MAIN, Measurements, Sample, Series, Size};
 use std::path::PathBuf;
 use std::time::Duration;
 
 /// A series has at least this many shares.
 const FITTED: usize = 3;
-/// The run that checks the line has this part of the largest share.
-const CHECKED: f64 = 0.75;
 /// A machine that is this busy would not hold twice the share.
 const MAX_BUSY: f64 = 0.75;
 const MAX_SHARE: f64 = 3.0;
 const SMALLEST_SHARE: f64 = 1.0 / 4_096.0;
 /// The history service has the whole world as its share, so its first run is set by players.
 const FIRST_HISTORY_PLAYERS: f64 = 31_250.0;
+/// A node batches, so it may hold much more on a busy machine. Small steps of its share find its capacity.
+const NODE_STEP: f64 = 0.25;
+const FIRST_THROTTLED_SHARE: f64 = 0.375;
 /// Worlds with few links: a quiet one, and a busy one.
 const SMALL_WORLDS: [Size; 2] =
     [Size { players: 1_500, nodes: 4, gateways: 3 }, Size { players: 20_000, nodes: 3, gateways: 4 }];
@@ -79,6 +81,9 @@ pub struct SliceArgs {
     /// With --only: the server gets its share divided by this
     #[arg(long, value_name = "N", requires = "only", default_value_t = 1, value_parser = value_parser!(u32).range(1..=1_024))]
     divisor: u32,
+    /// With --only node: the node gets half of its core
+    #[arg(long, requires = "only")]
+    throttled: bool,
 }
 
 impl SliceArgs {
@@ -100,7 +105,8 @@ pub async fn bench(args: &SliceArgs) -> Result<(), Failure> {
         return Ok(());
     }
     if let Some(server) = args.only {
-        let run = Run { server, size: args.size, share: 1.0 / f64::from(args.divisor), pace: 1.0, time: args.time() };
+        let (share, is_throttled) = (1.0 / f64::from(args.divisor), args.throttled);
+        let run = Run { server, size: args.size, share, pace: 1.0, is_throttled, time: args.time() };
         say!("{}", serde_json::to_string(&run.measure().await?)?);
         return Ok(());
     }
@@ -118,24 +124,30 @@ pub async fn bench(args: &SliceArgs) -> Result<(), Failure> {
 }
 
 async fn measure(args: &SliceArgs) -> Result<Measurements, Failure> {
-    // PostgreSQL may be missing, and the history service is measured last.
+    // PostgreSQL may be missing, and the first runs do not need it.
     drop(harness::Postgres::start()?);
     let mut runs = Runs { time: args.time(), size: args.size, journal: Journal::open(args.resume.as_deref())? };
 
-    let mut gateway = runs.series(Server::Gateway, 1.0 / 32.0).await?;
-    gateway.others.push(runs.one(Run { pace: gateway::IDLE_PACE, ..runs.slice(Server::Gateway, 1.0 / 128.0) }).await?);
-    for size in SMALL_WORLDS {
-        gateway.others.push(runs.one(Run { size, ..runs.slice(Server::Gateway, 1.0) }).await?);
-    }
-    let description = format!("a whole cluster of {:?} for {:?}", whole::SIZE, args.time());
-    let whole = runs.journal.get_or_run(description, Box::pin(whole::run(whole::SIZE, args.time()))).await?;
-
     let mut node = runs.series(Server::Node, 1.0 / 2.0).await?;
+    // A driver that fills first hides the node's capacity.
+    if node.failed.iter().all(|run| run.bottleneck() != Some(Bottleneck::Server)) {
+        let first = Run { is_throttled: true, ..runs.slice(Server::Node, FIRST_THROTTLED_SHARE) };
+        node.throttled = runs.ascend(first, &mut node.failed).await?;
+    }
     for size in SMALL_WORLDS {
         node.others.push(runs.one(Run { size, ..runs.slice(Server::Node, 1.0) }).await?);
     }
     let history =
         runs.series(Server::History, (FIRST_HISTORY_PLAYERS / f64::from(args.size.players)).min(0.25)).await?;
+
+    let mut gateway = runs.series(Server::Gateway, 1.0 / 32.0).await?;
+    // Idle players let the driver hold all the sockets that the machine allows.
+    gateway.others.push(runs.one(Run { pace: gateway::IDLE_PACE, ..runs.slice(Server::Gateway, 1.0 / 32.0) }).await?);
+    for size in SMALL_WORLDS {
+        gateway.others.push(runs.one(Run { size, ..runs.slice(Server::Gateway, 1.0) }).await?);
+    }
+    let description = format!("a whole cluster of {:?} for {:?}", whole::SIZE, args.time());
+    let whole = runs.journal.get_or_run(description, Box::pin(whole::run(whole::SIZE, args.time()))).await?;
 
     let [.., packet_s, wake_up_s] = node.prices(MAIN).0;
     Ok(Measurements {
@@ -157,20 +169,23 @@ struct Run {
     share: f64,
     /// How fast a gateway's players act, relative to the crowd.
     pace: f64,
+    /// Whether a node has only a part of its core.
+    is_throttled: bool,
     time: Duration,
 }
 
 impl Run {
     async fn measure(self) -> Result<Sample, Failure> {
-        let Self { server, size, share, pace, time } = self;
+        let Self { server, size, share, pace, is_throttled, time } = self;
         let Size { players, nodes, gateways } = size;
         let percent = 100.0 * share;
+        let core = if is_throttled { " on half a core" } else { "" };
         eprintln!(
-            "slice: {server:?} at {percent:.1} % of its share of {players} players, {nodes} nodes, {gateways} gateways"
+            "slice: {server:?}{core} at {percent:.1} % of its share of {players} players, {nodes} nodes, {gateways} gateways"
         );
 
         let sample = match server {
-            Server::Node => node::run(size.scaled(share), time).await?,
+            Server::Node => node::run(size.scaled(share), is_throttled, time).await?,
             Server::Gateway => gateway::run(size.scaled(share), pace, time).await?,
             Server::History => history::run(size, share, time).await?,
         };
@@ -192,7 +207,8 @@ impl Run {
                 Server::History => size.players.into(),
             };
             let failures = vec![error.to_string()];
-            Sample { share: self.share, players: habits::count(players), failures, ..Sample::default() }
+            let Self { share, is_throttled, .. } = self;
+            Sample { share, players: habits::count(players), is_throttled, failures, ..Sample::default() }
         }))
     }
 }
@@ -206,7 +222,7 @@ struct Runs {
 
 impl Runs {
     fn slice(&self, server: Server, share: f64) -> Run {
-        Run { server, size: self.size, share, pace: 1.0, time: self.time }
+        Run { server, size: self.size, share, pace: 1.0, is_throttled: false, time: self.time }
     }
 
     async fn one(&mut self, run: Run) -> Result<Sample, Failure> {
@@ -217,33 +233,38 @@ impl Runs {
         self.journal.get_or_run(format!("{run:?}"), Box::pin(run.attempt())).await
     }
 
-    /// Raises the share for as long as this machine holds it. If that gives fewer than three runs, it adds smaller ones.
-    async fn series(&mut self, server: Server, first: f64) -> Result<Series, Failure> {
-        // A node batches, so it may hold much more on a busy machine. Small steps find its capacity.
-        let is_node = server == Server::Node;
+    /// Raises the share for as long as this machine holds it. Returns the runs that held, and adds the others to `failed`.
+    async fn ascend(&mut self, mut run: Run, failed: &mut Vec<Sample>) -> Result<Vec<Sample>, Failure> {
+        let is_node = run.server == Server::Node;
         let has_room = |last: &Sample| (is_node || last.machine_busy < MAX_BUSY) && last.leaves_memory;
-        let mut fitted = Vec::new();
-        let mut failed = Vec::new();
-        let mut share = first;
+        let mut held = Vec::new();
         let mut misses = 0;
-        while share <= MAX_SHARE && fitted.last().is_none_or(has_room) {
-            let sample = self.attempt(self.slice(server, share)).await?;
+        while run.share <= MAX_SHARE && held.last().is_none_or(has_room) {
+            let sample = self.attempt(run).await?;
+            run.share += if is_node { NODE_STEP / sample.slowdown() } else { run.share };
             if sample.is_held {
                 misses = 0;
-                fitted.push(sample);
-            } else {
-                // If neither side was full, a stall of the machine may have spoiled the run, so one more share is tried.
-                misses += 1;
-                let is_conclusive = sample.bottleneck().is_some() || misses > 1 || !is_node;
-                failed.push(sample);
-                if is_conclusive {
-                    break;
-                }
+                held.push(sample);
+                continue;
             }
-            share = if is_node { share + 0.25 } else { 2.0 * share };
-        }
 
-        share = first;
+            // If neither side was full, a stall of the machine may have spoiled the run, so one more share is tried.
+            misses += 1;
+            let is_conclusive = sample.bottleneck().is_some() || misses > 1 || !is_node;
+            failed.push(sample);
+            if is_conclusive {
+                break;
+            }
+        }
+        Ok(held)
+    }
+
+    /// The runs from the `first` share upwards. If fewer than three of them hold, it adds smaller ones.
+    async fn series(&mut self, server: Server, first: f64) -> Result<Series, Failure> {
+        let mut failed = Vec::new();
+        let mut fitted = self.ascend(self.slice(server, first), &mut failed).await?;
+
+        let mut share = first;
         while fitted.len() < FITTED {
             share /= 2.0;
             if share < SMALLEST_SHARE {
@@ -258,7 +279,9 @@ impl Runs {
             }
         }
 
-        let check = self.one(self.slice(server, CHECKED * fitted[fitted.len() - 1].share)).await?;
-        Ok(Series { fitted, others: Vec::new(), check, failed })
+        // The check lies between the two largest runs, so the journal cannot answer it with a fitted one.
+        let [below, above] = [2, 1].map(|nth| fitted[fitted.len() - nth].share);
+        let check = self.one(self.slice(server, below.midpoint(above))).await?;
+        Ok(Series { fitted, others: Vec::new(), check, throttled: Vec::new(), failed })
     }
 }

@@ -48,16 +48,26 @@ pub struct Model<'a> {
     pub measured: &'a Measurements,
     pub node: Prices,
     pub gateway: Prices,
-    /// The run with the most players that a node has held, which is a lower bound of its capacity.
+    /// The run with the most players for a whole core that a node has held.
     pub capacity: &'a Sample,
 }
 
 impl<'a> Model<'a> {
     pub fn new(measured: &'a Measurements) -> Self {
         let check = &measured.node.check;
-        let held = measured.node.fitted.iter().chain([check]).filter(|run| run.is_held);
-        let capacity = held.max_by_key(|run| run.players).unwrap_or(check);
+        let held = measured.node.fitted.iter().chain([check]).chain(&measured.node.throttled).filter(|run| run.is_held);
+        let capacity = held.max_by_key(|run| run.players_per_core()).unwrap_or(check);
         Self { measured, node: measured.node.prices(ALL), gateway: measured.gateway.prices(ALL), capacity }
+    }
+
+    /// The load at a node's capacity. A core that is twice as fast is taken to carry twice the commands and twice the packets.
+    fn full_load(&self) -> Load {
+        self.measured.size.scaled(self.capacity.share).node_load().times(self.capacity.slowdown())
+    }
+
+    /// The CPU of that load. A busy node batches more than the prices expect, so they may give more than the one core that it has.
+    fn full_cores(&self) -> f64 {
+        self.node.cores(self.full_load()).min(1.0)
     }
 
     /// The plan for one region.
@@ -159,12 +169,9 @@ impl Plan<'_> {
     /// The busiest node's load, as a part of its capacity. More links than the slice has lower that capacity: the node is taken to be
     /// full when it needs as much CPU as in the largest run.
     pub fn of_capacity(&self) -> f64 {
-        let Model { measured, node, capacity, .. } = self.model;
-        let full = self.node_load(NODE_SKEW / OF_CAPACITY);
-        let held = measured.size.scaled(capacity.share).node_load();
-
-        let by_players = full.commands / held.commands;
-        let by_cores = node.cores(full) / node.cores(held);
+        let with_headroom = self.node_load(NODE_SKEW / OF_CAPACITY);
+        let by_players = with_headroom.commands / self.model.full_load().commands;
+        let by_cores = self.model.node.cores(with_headroom) / self.model.full_cores();
         OF_CAPACITY * by_players.max(by_cores)
     }
 
@@ -194,7 +201,7 @@ impl Plan<'_> {
     pub fn arrivals(&self) -> Option<f64> {
         let [node_s, gateway_s] = self.model.measured.whole.as_ref()?.arrival_s;
         let [nodes, gateways] = self.total_cores();
-        let idle_in_nodes = f64::from(self.size.nodes) * self.model.capacity.cores_of(ALL) - nodes;
+        let idle_in_nodes = f64::from(self.size.nodes) * self.model.full_cores() - nodes;
         let idle_in_gateways = f64::from(self.size.gateways) * GATEWAY_THREADS * BUSY_WITH_ARRIVALS - gateways;
         Some((idle_in_nodes / node_s).min(idle_in_gateways / gateway_s)).filter(|rate| *rate > 0.0)
     }
@@ -275,5 +282,17 @@ fn the_committed_measurements_predict_their_whole_cluster_within_a_quarter() {
     for (prices, load, real) in [nodes, gateways] {
         let ratios = [prices.cores(load) / real.cores_of(ALL), load.packets / real.packets];
         assert!(ratios.iter().all(|ratio| (0.75..=1.25).contains(ratio)), "{ratios:?}");
+    }
+}
+
+#[test]
+fn by_the_committed_measurements_ten_million_players_fit_while_a_zone_is_down() {
+    let measured = Measurements::read(concat!(env!("CARGO_MANIFEST_DIR"), "/slice.json").as_ref()).unwrap();
+    let model = Model::new(&measured);
+
+    for plan in [model.plan(10_000_000), model.plan_for_regions(10_000_000)] {
+        assert!(plan.of_capacity() <= OF_CAPACITY && plan.nodes() <= MAX_NODES, "{}", plan.of_capacity());
+        let threads = [plan.gateway_thread(), plan.writer_thread(), plan.query_thread()];
+        assert!(threads.iter().all(|busy| *busy <= BUSY), "{threads:?}");
     }
 }

@@ -4,6 +4,7 @@ use super::far_peers;
 use super::habits::count;
 use super::pinning::Pinning;
 use super::sample::{Sample, Size, beside, count_packets};
+use super::throttle::Throttle;
 use super::viewers::{self, Viewers, gateway_of};
 use super::villages::Villages;
 use crate::bench::meter::Meter;
@@ -29,7 +30,7 @@ const MAX_P99_MS: f64 = 100.0;
 /// A frame, its reply, and the acknowledgement of that.
 const PACKETS_PER_EXCHANGE: f64 = 3.0;
 
-pub async fn run(size: Size, time: Duration) -> Result<Sample, Failure> {
+pub async fn run(size: Size, is_throttled: bool, time: Duration) -> Result<Sample, Failure> {
     let mut cluster = Cluster::start(None, Shape { shards: SHARDS, ..Shape::fast_crops() })?;
     for node in cluster.nodes() {
         cluster.configure(node, None, if node == NODE { CHECKPOINTS } else { PEERS_CHECKPOINTS })?;
@@ -66,6 +67,7 @@ pub async fn run(size: Size, time: Duration) -> Result<Sample, Failure> {
     let pid = bed.cluster.pid(NODE)?;
     let _pinning = Pinning::isolate(pid)?;
     let measuring = async {
+        let _throttle = is_throttled.then(|| Throttle::start(pid));
         Sample::warm_up(time).await;
         let before = figures(&bed.client).await?;
         let sample = villages.sample(Meter::of(&[pid]), time).await?;
@@ -76,6 +78,7 @@ pub async fn run(size: Size, time: Duration) -> Result<Sample, Failure> {
         let rate = |of: fn(&NodeFigures) -> u64| (of(&after) - of(&before)) as f64 / time.as_secs_f64();
         Ok(Sample {
             players,
+            is_throttled,
             links: size.nodes - 1 + size.gateways,
             peer_frames: rate(|it| it.peer_frames),
             syncs: rate(|it| it.syncs),

@@ -2,6 +2,7 @@
 
 use super::fit::Load;
 use super::habits::{COMMANDS, LINGER, count};
+use super::throttle::SLOWDOWN;
 use crate::bench::meter::{Meter, private_bytes};
 use crate::bench::packets::{Capture, Flow, Route};
 use clap::{Args, value_parser};
@@ -115,6 +116,9 @@ pub struct Series {
     pub others: Vec<Sample>,
     /// No price is fitted to this run.
     pub check: Sample,
+    /// Of a node: the runs that held their share on a part of a core, ascending. They give its capacity, and no price.
+    #[serde(default)]
+    pub throttled: Vec<Sample>,
     /// The runs that did not hold their share, in the order in which they ran.
     #[serde(default)]
     pub failed: Vec<Sample>,
@@ -134,6 +138,8 @@ pub struct Sample {
     /// The part of its share that it had, and the players that this is.
     pub share: f64,
     pub players: u32,
+    /// Whether the server had only [a part](SLOWDOWN) of its core.
+    pub is_throttled: bool,
     /// Of a gateway. Its players act faster or more slowly if there are not as many.
     pub sockets: u32,
     /// The servers to which it has links.
@@ -213,11 +219,21 @@ impl Sample {
 
     /// Which side of a run has used up its cores, if either has.
     pub fn bottleneck(&self) -> Option<Bottleneck> {
-        if self.cores_of(ALL) >= FULL {
+        if self.slowdown() * self.cores_of(ALL) >= FULL {
             Some(Bottleneck::Server)
         } else {
             (self.driver_busy >= FULL).then_some(Bottleneck::Driver)
         }
+    }
+
+    /// How many times as much work the server could have done with all of its core.
+    pub fn slowdown(&self) -> f64 {
+        if self.is_throttled { SLOWDOWN.into() } else { 1.0 }
+    }
+
+    /// The players for whom the run stands on a whole core.
+    pub fn players_per_core(&self) -> u32 {
+        count(self.slowdown() * f64::from(self.players))
     }
 
     /// Why the run has failed, for people.
@@ -286,4 +302,7 @@ fn a_failed_run_names_the_side_that_was_full() {
         [verdict(0.95, 0.5), verdict(0.4, 0.97), verdict(0.4, 0.5)],
         ["the server is full: late", "the driver is full: late", "neither side is full: late"]
     );
+
+    let throttled = Sample { cores: [(ALL.to_owned(), 0.47)].into(), is_throttled: true, ..Sample::default() };
+    assert_eq!(throttled.bottleneck(), Some(Bottleneck::Server));
 }

@@ -22,10 +22,11 @@ pub fn render(measured: &Measurements, players: &[u32]) -> String {
     let Hardware { cpu, cores, .. } = &measured.hardware;
     format!(
         "{}\nMeasured on {cores} cores ({cpu}), as slices of {} players on {nodes} nodes and {gateways} gateways.\n\
-         A node's capacity is at least {} players.{}\n\n{}\n{}{}",
+         A node's capacity is at least {} players{}.{}\n\n{}\n{}{}",
         projection(&model, &plans),
         grouped(sliced.into()),
-        grouped(model.capacity.players.into()),
+        grouped(model.capacity.players_per_core().into()),
+        if model.capacity.is_throttled { format!(": it held {}", players_of(model.capacity)) } else { String::new() },
         first_miss(&model),
         prices(&model),
         runs(&model),
@@ -35,9 +36,14 @@ pub fn render(measured: &Measurements, players: &[u32]) -> String {
 
 /// Why the node's smallest run above its capacity has failed.
 fn first_miss(model: &Model<'_>) -> String {
-    let above = model.measured.node.failed.iter().filter(|run| run.players > model.capacity.players);
-    let describe = |run: &Sample| format!(" With {}, {}.", grouped(run.players.into()), run.verdict());
-    above.min_by_key(|run| run.players).map_or_else(String::new, describe)
+    let capacity = model.capacity.players_per_core();
+    let above = model.measured.node.failed.iter().filter(|run| run.players_per_core() > capacity);
+    let describe = |run: &Sample| format!(" With {}, {}.", players_of(run), run.verdict());
+    above.min_by_key(|run| run.players_per_core()).map_or_else(String::new, describe)
+}
+
+fn players_of(run: &Sample) -> String {
+    format!("{}{}", grouped(run.players.into()), if run.is_throttled { " on half a core" } else { "" })
 }
 
 fn projection(model: &Model<'_>, plans: &[Plan<'_>]) -> Table {
@@ -99,7 +105,7 @@ fn runs(model: &Model<'_>) -> Table {
         let [links, packets] = counts;
         let verdict = if run.is_held { String::new() } else { format!("; {}", run.verdict()) };
         let p99 = format!("{} ms{verdict}", rough(run.p99_ms));
-        table.row(name, [grouped(run.players.into()), links, packets, percent(run.cores_of(threads)), predicted, p99]);
+        table.row(name, [players_of(run), links, packets, percent(run.cores_of(threads)), predicted, p99]);
     };
 
     let Measurements { node, gateway, history, whole, .. } = model.measured;
@@ -112,7 +118,9 @@ fn runs(model: &Model<'_>) -> Table {
             };
             row(&format!("{name}{idle}"), run, ALL, percent(prices.cores(run.load())));
         }
-        row(&format!("{name}, not fitted"), &series.check, ALL, percent(prices.cores(series.check.load())));
+        for run in [&series.check].into_iter().chain(&series.throttled) {
+            row(&format!("{name}, not fitted"), run, ALL, percent(prices.cores(run.load())));
+        }
         for run in &series.failed {
             row(&format!("{name}, not held"), run, ALL, percent(prices.cores(run.load())));
         }
