@@ -114,11 +114,5 @@ async fn closing_finishes_what_is_under_way_and_takes_no_more() {
 async fn a_client_that_is_dropped_lets_go_of_its_connections() {
     let (cluster, client) = connected().await;
     drop(client);
-    let all_gone = async {
-        while cluster.clients() > 0 {
-            // It polls until the condition holds.
-            tokio::time::sleep(Duration::from_millis(5)).await;
-        }
-    };
-    tokio::time::timeout(Duration::from_secs(5), all_gone).await.unwrap();
+    cluster.wait_clients(0, Duration::from_secs(5)).await;
 }

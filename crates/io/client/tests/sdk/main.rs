@@ -4,5 +4,6 @@
 mod bulk;
 mod calls;
 mod connections;
+mod large_clusters;
 mod nodes;
 mod profiles;

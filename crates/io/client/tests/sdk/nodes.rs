@@ -13,14 +13,15 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, SystemTime};
 use transport::{ClusterCa, ClusterId, Event, EventReceiver, Transport, TransportConfig};
 use wire::codec::{encode, encode_named};
+use wire::history::{HistoryAnswer, HistoryFailure, HistoryReply};
 use wire::{
     Answer, AnswerBody, Envelope, Greeting, Hello, Holdings, Level, NodeReport, Query, Receipt, Refusal, ReplicaReport,
     Reply, Request, RequestBody, Ticket, Welcome,
 };
-use world::Deed;
 use world::{
     Acorns, Command, FieldId, FieldView, Millis, Outcome, PlayerName, PlayerView, Rejection, TerrainMap, WorldSeed,
 };
+use world::{Deed, FeatureLevel};
 
 pub const SEED: WorldSeed = WorldSeed(7);
 
@@ -71,6 +72,7 @@ struct Node {
 /// What all nodes share.
 pub struct World {
     map: ShardMap,
+    reads: FeatureLevel,
     tokens: TokenPublic,
     cluster: ClusterId,
     pub frames: AtomicU64,
@@ -89,14 +91,27 @@ impl Cluster {
         cluster
     }
 
+    /// Starts so many nodes that a client closes its idle connections. They know history queries, and have no service for them.
+    pub fn start_large() -> Self {
+        let mut cluster = Self::with(6, FeatureLevel::THIRD);
+        (1..=6).for_each(|node| cluster.start_node(NodeId(node)));
+        cluster
+    }
+
+    /// Three nodes that behave like those of the first release.
     pub fn unstarted() -> Self {
+        Self::with(3, FeatureLevel::FIRST)
+    }
+
+    fn with(nodes: u32, reads: FeatureLevel) -> Self {
         let scratch = Scratch::new();
         let ca = ClusterCa::create(ClusterId(7)).unwrap();
         ca.cert().save(&scratch.0.join("ca.pem")).unwrap();
         let key = TokenKey::create().unwrap();
-        let ids = [1, 2, 3].map(NodeId);
+        let ids: Vec<_> = (1..=nodes).map(NodeId).collect();
         let world = Arc::new(World {
             map: ShardMap::initial(8, &ids, 3).unwrap(),
+            reads,
             tokens: key.public(),
             cluster: ClusterId(7),
             frames: AtomicU64::new(0),
@@ -105,11 +120,11 @@ impl Cluster {
             answered: Mutex::default(),
         });
         // These ports are free at the moment.
-        let addrs = ids.map(|node| {
+        let addrs = ids.into_iter().map(|node| {
             let socket = std::net::UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
             (node, socket.local_addr().unwrap())
         });
-        Self { scratch, ca, key, world, nodes: BTreeMap::new(), addrs: addrs.into() }
+        Self { scratch, ca, key, world, nodes: BTreeMap::new(), addrs: addrs.collect() }
     }
 
     pub fn start_node(&mut self, node: NodeId) {
@@ -144,8 +159,19 @@ impl Cluster {
     }
 
     /// The number of client connections, over all nodes.
-    pub fn clients(&self) -> u64 {
+    fn clients(&self) -> u64 {
         self.nodes.values().map(|node| node.transport.stats().clients_now).sum()
+    }
+
+    /// Waits until the nodes have exactly this many client connections.
+    pub async fn wait_clients(&self, count: u64, within: Duration) {
+        let reached = async {
+            while self.clients() != count {
+                // It polls until the condition holds.
+                tokio::time::sleep(Duration::from_millis(5)).await;
+            }
+        };
+        assert!(tokio::time::timeout(within, reached).await.is_ok(), "{} connections", self.clients());
     }
 
     pub fn addr(&self, node: NodeId) -> SocketAddr {
@@ -239,8 +265,6 @@ impl World {
             return Greeting::Goodbye { version: wire::client::VERSION, reason: error.to_string() };
         }
         let rules = world::rules::World::ice_age().without_mechanics().rules;
-        // These nodes behave like those of the first release.
-        let reads = world::FeatureLevel::FIRST;
         Greeting::Welcome(Box::new(Welcome {
             read_levels: None,
             node,
@@ -248,7 +272,7 @@ impl World {
             map: self.map.clone(),
             rules,
             time: now(),
-            reads,
+            reads: self.reads,
             nodes: Vec::new(),
             removed: Vec::new(),
             layout: None,
@@ -278,6 +302,9 @@ impl World {
                 AnswerBody::Read { reply: self.read(*shard, query), receipt: receipt(*shard, *level) }
             }
             RequestBody::Node => AnswerBody::Node(Box::new(node_report(node))),
+            RequestBody::History(_) => {
+                AnswerBody::History(Box::new(HistoryAnswer::Reply(HistoryReply::Failed(HistoryFailure::NoService))))
+            }
             RequestBody::Upgrade(_)
             | RequestBody::Checksums
             | RequestBody::Holdings(_)
@@ -287,7 +314,6 @@ impl World {
             | RequestBody::Recovery(_)
             | RequestBody::Locate(_)
             | RequestBody::Token(_)
-            | RequestBody::History(_)
             | RequestBody::Vitals(_)
             | RequestBody::Gateways(_)
             | RequestBody::Keys
