@@ -7,7 +7,7 @@ use paxos::{Configuration, NodeId};
 use placement::directory::HOME;
 use placement::policy::ReadEntry;
 use placement::{PolicyBook, ReadLevels, ShardId, ShardMap};
-use primitives::Bucket;
+use primitives::{Bucket, SeededMap};
 use shard::state::State;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::peer::PeerMessage;
@@ -21,7 +21,7 @@ pub(crate) struct RoutingTable {
     /// The standbys of the shards that have some.
     standbys: BTreeMap<ShardId, Vec<NodeId>>,
     /// Each local replica's configuration number, and whether it led, as of its last step.
-    known: BTreeMap<ShardId, (u64, bool)>,
+    known: SeededMap<ShardId, (u64, bool)>,
     /// For each shard led here, the nodes that have not acknowledged the announcement.
     unannounced: BTreeMap<ShardId, BTreeSet<NodeId>>,
     changes: ChangeLog,

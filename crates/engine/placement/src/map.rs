@@ -47,6 +47,15 @@ impl ShardId {
     }
 }
 
+impl primitives::seeded_map::Key for ShardId {
+    /// No user chooses a shard's id, so one multiplication suffices. The fold brings a child's generation into the low bits.
+    #[inline]
+    fn hash(&self, seed: u64) -> u64 {
+        let product = (u64::from(self.0) ^ seed).wrapping_mul(0x9e37_79b9_7f4a_7c15);
+        product ^ (product >> 32)
+    }
+}
+
 impl fmt::Display for ShardId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(&self.0, f)

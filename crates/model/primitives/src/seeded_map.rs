@@ -119,7 +119,14 @@ impl<K: Key, V> SeededMap<K, V> {
         self.locate_or_insert_with(key, new).1
     }
 
-    /// The same, with the entry's position. A new entry is the last.
+    /// Sets the value of `key`, and returns the one that it had.
+    pub fn insert(&mut self, key: K, value: V) -> Option<V> {
+        let mut value = Some(value);
+        let stored = self.get_or_insert_with(key, || value.take().expect("this is called once"));
+        value.map(|value| std::mem::replace(stored, value))
+    }
+
+    /// Like [`SeededMap::get_or_insert_with`], with the entry's position. A new entry is the last.
     pub fn locate_or_insert_with(&mut self, key: K, new: impl FnOnce() -> V) -> (u32, &mut V) {
         let hash = key.hash(self.seed);
         let at = self.find(&key, hash).unwrap_or_else(|| {
@@ -139,18 +146,34 @@ impl<K: Key, V> SeededMap<K, V> {
         (positions.start..positions.end.min(self.entries.len())).map(|at| self.entries.get(at))
     }
 
+    /// All entries, in the order of their positions.
+    pub fn iter_mut(&mut self) -> impl Iterator<Item = (&K, &mut V)> {
+        self.entries.0.iter_mut().flatten().map(|(key, value)| (&*key, value))
+    }
+
     /// Removes `key`, if it is there. Returns its position, which the last entry takes.
     pub fn remove(&mut self, key: &K) -> Option<u32> {
+        self.remove_entry(key).map(|(at, _)| at)
+    }
+
+    /// Like [`SeededMap::remove`], but returns the value.
+    pub fn take(&mut self, key: &K) -> Option<V> {
+        self.remove_entry(key).map(|(_, value)| value)
+    }
+
+    fn remove_entry(&mut self, key: &K) -> Option<(u32, V)> {
         let Self { seed, entries, index, .. } = self;
         let found = index.find_entry(key.hash(*seed), |at| entries.get(*at).0 == *key).ok()?;
         let (at, _) = found.remove();
-        if let Some((moved, from)) = entries.swap_remove(at) {
-            *index.find_mut(moved.0.hash(*seed), |at| *at == from).expect("every entry is indexed") = at;
+        let (_, value) = entries.swap_remove(at)?;
+        let from = entries.len();
+        if at < from {
+            *index.find_mut(entries.get(at).0.hash(*seed), |at| *at == from).expect("every entry is indexed") = at;
         }
         if self.index.len() < self.index.capacity() / 8 {
             self.rebuild_index();
         }
-        Some(at)
+        Some((at, value))
     }
 
     /// Removes all entries.
@@ -281,15 +304,11 @@ impl<T> Blocks<T> {
         at
     }
 
-    /// Removes the element at `at`. Returns the element that has taken its place, with its former position.
-    fn swap_remove(&mut self, at: u32) -> Option<(&T, u32)> {
+    /// Removes the element at `at`. The last one takes its place.
+    fn swap_remove(&mut self, at: u32) -> Option<T> {
         let last = self.0.last_mut()?.pop()?;
         self.0.pop_if(|block| block.is_empty());
-        let from = self.len();
-        (at < from).then(|| {
-            *self.get_mut(at) = last;
-            (self.get(at), from)
-        })
+        Some(if at < self.len() { std::mem::replace(self.get_mut(at), last) } else { last })
     }
 }
 
@@ -313,12 +332,13 @@ mod tests {
             for step in 0..40_000_u128 {
                 let (key, dice) = (u128::from(step.hash(1) % 2_000), step.hash(2) % 100);
                 // Phases that mostly insert alternate with phases that only remove.
-                if step / 10_000 % 2 == 0 && dice < 80 {
+                if step / 10_000 % 2 == 0 && dice < 20 {
+                    assert_eq!(map.insert(key, step), model.insert(key, step));
+                } else if step / 10_000 % 2 == 0 && dice < 80 {
                     *map.get_or_insert_with(key, || 0) += step;
                     *model.entry(key).or_insert(0) += step;
                 } else {
-                    map.remove(&key);
-                    model.remove(&key);
+                    assert_eq!(map.take(&key), model.remove(&key));
                 }
                 assert_eq!((map.len(), map.get(&key)), (model.len(), model.get(&key)));
                 if step % 1_500 == 0 {

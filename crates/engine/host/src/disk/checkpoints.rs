@@ -8,6 +8,7 @@ use crate::clock::{Micros, Mono};
 use crate::replicas::Replicas;
 use paxos::{NodeId, Slot};
 use placement::ShardId;
+use primitives::SeededMap;
 use shard::{CheckpointDelta, Replica};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -47,7 +48,7 @@ pub(crate) struct Checkpoints {
     waiting: VecDeque<(u64, ShardId, CheckpointDelta)>,
     ready: Vec<(ShardId, CheckpointDelta)>,
     /// The truncation point of each shard.
-    released: BTreeMap<ShardId, Slot>,
+    released: SeededMap<ShardId, Slot>,
     /// Truncations that have yet to be emitted.
     truncations: Vec<(ShardId, Slot)>,
 }
@@ -80,7 +81,7 @@ impl Checkpoints {
         }
         replica.release(false, needed);
         let released = replica.released();
-        let before = self.released.entry(shard).or_default();
+        let before = self.released.get_or_insert_with(shard, Slot::default);
         debug_assert!(released >= *before, "{shard}: truncation went back from {before:?} to {released:?}");
         if released > *before {
             *before = released;

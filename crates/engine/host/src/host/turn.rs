@@ -20,6 +20,9 @@ use wire::cheers::CheerMessage;
 use wire::peer::{Frame, PeerMessage};
 use wire::{AnswerBody, Receipt};
 
+/// The replicas of one prefetch. Thousands of them do not fit into the CPU's cache.
+const PREFETCH_GROUP: usize = 8;
+
 /// What a stepped replica has asked for that must wait until the other parts have seen the step.
 #[derive(Debug, Default)]
 struct FollowUps {
@@ -139,8 +142,11 @@ impl Host {
         while let touched = self.replicas.take_touched()
             && !touched.is_empty()
         {
-            for shard in touched {
-                self.step(now, time, shard, budget);
+            for group in touched.chunks(PREFETCH_GROUP) {
+                self.replicas.prefetch(group);
+                for &shard in group {
+                    self.step(now, time, shard, budget);
+                }
             }
         }
     }
@@ -151,10 +157,12 @@ impl Host {
         let Self { cluster, leadership, replicas, schedule, disk, cheers, .. } = self;
         leadership.note_step(shard);
         let Some(replica) = replicas.get_mut(shard) else { return };
+        // Only reads need the lease, and most steps have none.
+        let has_reads = replica.waiting_reads() + replica.watchers() > 0;
         let context = StepContext {
             now: now.mono,
             background_round: self.period.background_round(),
-            lease: leadership.lease_until(shard, replica),
+            lease: has_reads.then(|| leadership.lease_until(shard, replica)).flatten(),
             proven: &|applied| leadership.freshness().proven(shard, applied),
             cluster: cluster.upgrade().cluster(),
             rules: cluster.roster().rules.as_deref(),

@@ -8,30 +8,31 @@ use crate::clock::Mono;
 use crate::leadership::lease_grants::LeaseGrants;
 use paxos::{Ballot, NodeId, QuorumSystem, Slot};
 use placement::ShardId;
-use std::collections::BTreeMap;
+use primitives::SeededMap;
+use smallvec::SmallVec;
 use wire::peer::Epoch;
 
 /// The voters that have acknowledged a ballot, each with the epoch of its grant at the time.
 #[derive(Debug)]
 struct Acks {
     ballot: Ballot,
-    voters: Vec<(NodeId, Epoch)>,
+    voters: SmallVec<[(NodeId, Epoch); 2]>,
 }
 
 #[derive(Debug, Default)]
 pub(crate) struct Leases {
-    acks: BTreeMap<ShardId, Acks>,
+    acks: SeededMap<ShardId, Acks>,
 }
 
 impl Leases {
     /// `voter` has acknowledged `ballot`, in a frame that names `epoch`.
     pub fn acknowledge(&mut self, shard: ShardId, ballot: Ballot, voter: NodeId, epoch: Epoch) {
-        let acks = self.acks.entry(shard).or_insert(Acks { ballot, voters: Vec::new() });
+        let acks = self.acks.get_or_insert_with(shard, || Acks { ballot, voters: SmallVec::new() });
         if ballot < acks.ballot {
             return;
         }
         if ballot > acks.ballot {
-            *acks = Acks { ballot, voters: Vec::new() };
+            *acks = Acks { ballot, voters: SmallVec::new() };
         }
         match acks.voters.iter_mut().find(|(node, _)| *node == voter) {
             // Frames can overtake each other.
@@ -42,7 +43,7 @@ impl Leases {
 
     /// Voids the acknowledgements of a replaced disk, whose successor reuses its epoch numbers.
     pub fn forget(&mut self, voter: NodeId) {
-        for acks in self.acks.values_mut() {
+        for (_, acks) in self.acks.iter_mut() {
             acks.voters.retain(|(node, _)| *node != voter);
         }
     }

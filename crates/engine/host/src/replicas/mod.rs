@@ -14,13 +14,17 @@ pub(crate) mod timers;
 use crate::workers::{Job, Workers};
 use paxos::{NodeId, Slot};
 use placement::ShardId;
+use primitives::SeededMap;
 use shard::{CheckpointDelta, Replica};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 #[derive(Debug)]
 pub(crate) struct Replicas {
-    by_shard: BTreeMap<ShardId, Replica>,
+    /// A step looks its replica up about ten times, so this is a hash map.
+    by_shard: SeededMap<ShardId, Replica>,
+    /// Its keys, in order.
+    shards: BTreeSet<ShardId>,
     touched: BTreeSet<ShardId>,
     workers: Option<Arc<dyn Workers>>,
 }
@@ -28,8 +32,8 @@ pub(crate) struct Replicas {
 impl Replicas {
     /// All of these replicas are stepped in the first turn.
     pub fn new(by_shard: BTreeMap<ShardId, Replica>, workers: Option<Arc<dyn Workers>>) -> Self {
-        let touched = by_shard.keys().copied().collect();
-        Self { by_shard, touched, workers }
+        let shards: BTreeSet<_> = by_shard.keys().copied().collect();
+        Self { by_shard: SeededMap::of_distinct(by_shard), touched: shards.clone(), shards, workers }
     }
 
     pub fn len(&self) -> usize {
@@ -63,7 +67,7 @@ impl Replicas {
     }
 
     pub fn wake_all(&mut self) {
-        self.touched.extend(self.by_shard.keys().copied());
+        self.touched.extend(&self.shards);
     }
 
     /// Applies what is chosen in the touched replicas. Their effects stay queued until they are stepped.
@@ -85,25 +89,33 @@ impl Replicas {
     fn in_parallel<T: Default + Send>(&mut self, sizes: &[(ShardId, usize)], work: fn(&mut Replica) -> T) -> Vec<T> {
         let bytes: usize = sizes.iter().map(|(_, bytes)| bytes).sum();
         let workers = self.workers.as_ref().filter(|workers| bytes >= workers.min_bytes());
-        let (Some(workers), [(first, _), .., (last, _)]) = (workers, sizes) else {
+        let Some(workers) = workers.filter(|_| sizes.len() > 1) else {
             return sizes.iter().map(|(shard, _)| self.by_shard.get_mut(shard).map(work).unwrap_or_default()).collect();
         };
         let mut results: Vec<T> = sizes.iter().map(|_| T::default()).collect();
-        let mut wanted = sizes.iter().map(|(shard, _)| shard).peekable();
-        let replicas = self.by_shard.range_mut(first..=last).filter(|(shard, _)| wanted.next_if_eq(shard).is_some());
+        let is_wanted = |shard: &ShardId| sizes.binary_search_by_key(shard, |(wanted, _)| *wanted).is_ok();
+        let mut replicas: Vec<_> = self.by_shard.iter_mut().filter(|(shard, _)| is_wanted(shard)).collect();
+        replicas.sort_unstable_by_key(|(shard, _)| **shard);
         let jobs = replicas
+            .into_iter()
             .zip(&mut results)
             .map(|((_, replica), result)| Box::new(move || *result = work(replica)) as Job<'_>);
         workers.run(jobs.collect());
         results
     }
 
+    /// Brings what the steps of `shards` will read into the CPU's cache. In this tight loop the cache misses overlap.
+    pub fn prefetch(&self, shards: &[ShardId]) {
+        shards.iter().filter_map(|shard| self.get(*shard)).for_each(Replica::prefetch);
+    }
+
     pub fn has_touched(&self) -> bool {
         !self.touched.is_empty()
     }
 
-    pub fn take_touched(&mut self) -> BTreeSet<ShardId> {
-        std::mem::take(&mut self.touched)
+    /// In order.
+    pub fn take_touched(&mut self) -> Vec<ShardId> {
+        std::mem::take(&mut self.touched).into_iter().collect()
     }
 
     /// Cancels the scheduled step of `shard`, which is being stepped early.
@@ -113,19 +125,21 @@ impl Replicas {
 
     pub fn insert(&mut self, shard: ShardId, replica: Replica) {
         self.by_shard.insert(shard, replica);
+        self.shards.insert(shard);
         self.touched.insert(shard);
     }
 
     pub fn remove(&mut self, shard: ShardId) -> Option<Replica> {
-        self.by_shard.remove(&shard)
+        self.shards.remove(&shard);
+        self.by_shard.take(&shard)
     }
 
     pub fn ids(&self) -> Vec<ShardId> {
-        self.by_shard.keys().copied().collect()
+        self.shards.iter().copied().collect()
     }
 
     pub fn iter(&self) -> impl Iterator<Item = (ShardId, &Replica)> {
-        self.by_shard.iter().map(|(&shard, replica)| (shard, replica))
+        self.among(&self.shards)
     }
 
     pub fn among<'a>(&'a self, shards: &'a BTreeSet<ShardId>) -> impl Iterator<Item = (ShardId, &'a Replica)> {
@@ -140,7 +154,7 @@ impl Replicas {
     /// `node` has restarted and leads nothing any more; returns whether any replica here followed it.
     pub fn forget_leader(&mut self, node: NodeId) -> bool {
         let mut followed = false;
-        for replica in self.by_shard.values_mut() {
+        for (_, replica) in self.by_shard.iter_mut() {
             followed |= replica.forget_leader(node);
         }
         followed

@@ -8,6 +8,7 @@ use crate::reads::proven_age;
 use crate::state::State;
 use paxos::{NodeId, Slot};
 use primitives::Bucket;
+use std::hint::black_box;
 use wire::{Checksum, Level, Receipt, ReplicaReport};
 
 impl Replica {
@@ -60,6 +61,15 @@ impl Replica {
             ("views", self.reads.view_bytes() + self.reads.change_bytes()),
         ];
         self.state().sizes().into_iter().map(|(kind, size)| (kind, size.bytes)).chain(own)
+    }
+
+    /// Reads a word of each part that every step reads, to bring it into the CPU's cache.
+    #[inline]
+    pub fn prefetch(&self) {
+        let Self { paxos, machine, reads, .. } = self;
+        black_box((paxos.is_leader(), paxos.chosen(), paxos.tail_bytes(), paxos.quorum().voters().first().copied()));
+        black_box((machine.bytes_since_delta(), self.state().log_time(), self.chunk_bytes(), self.released()));
+        black_box((self.is_handing_over(), self.waiting(), reads.watchers()));
     }
 
     /// Whether items wait for a batch.

@@ -24,7 +24,7 @@ use overview::Overview;
 use pacing::Budget;
 use paxos::Slot;
 use placement::ShardId;
-use primitives::{FeatureLevel, FieldId};
+use primitives::{FeatureLevel, FieldId, SeededMap};
 use shard::game::{Block, FieldChange, Zoom};
 use shard::{ConnId, Replica};
 use std::collections::{BTreeMap, BTreeSet};
@@ -77,7 +77,7 @@ pub(crate) struct Streams {
     /// The subscriptions that wait for a replica to catch up, or to load a chunk.
     parked: BTreeMap<ShardId, BTreeSet<(ConnId, Topic)>>,
     overview: Overview,
-    marked: BTreeMap<ShardId, Marked>,
+    marked: SeededMap<ShardId, Marked>,
     /// The replicas whose changes after this slot are unknown, until the end of the turn.
     invalid: BTreeMap<ShardId, Slot>,
     next_expiry: Mono,
