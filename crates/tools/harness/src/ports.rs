@@ -69,7 +69,9 @@ mod tests {
     fn a_block_that_is_leased_or_partly_in_use_is_skipped() {
         let leased = Ports::lease().unwrap();
         assert!(Ports::try_lease(leased.first).is_none());
-        let (first, orphan) = (leased.first, UdpSocket::bind(leased.of(NodeId(2)).unwrap()).unwrap());
+        // A child that another test is spawning holds the lease's probe of this port until it execs.
+        let orphan = (0..1_000_000).find_map(|_| UdpSocket::bind(leased.of(NodeId(2)).unwrap()).ok()).unwrap();
+        let first = leased.first;
         drop(leased);
         assert!(Ports::try_lease(first).is_none(), "a node outlived its test");
         drop(orphan);
