@@ -4,7 +4,7 @@ use placement::PolicyBook;
 
 /// The guide's plan for two million players, rounded.
 const PLAYERS_PER_NODE: usize = 22_000;
-const PLAYERS_PER_GATEWAY: usize = 50_000;
+const PLAYERS_PER_GATEWAY: usize = 55_000;
 /// With fewer, the planner cannot balance the nodes within a tenth.
 const MIN_SHARDS_PER_NODE: usize = 8;
 

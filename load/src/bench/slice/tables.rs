@@ -103,8 +103,8 @@ fn runs(model: &Model<'_>) -> Table {
         let counts =
             [f64::from(run.links), run.packets].map(|count| if count > 0.0 { rough(count) } else { String::new() });
         let [links, packets] = counts;
-        let verdict = if run.is_held { String::new() } else { format!("; {}", run.verdict()) };
-        let p99 = format!("{} ms{verdict}", rough(run.p99_ms));
+        let p99 =
+            if run.is_held { format!("{} ms", rough(run.p99_ms)) } else { run.verdict().chars().take(100).collect() };
         table.row(name, [players_of(run), links, packets, percent(run.cores_of(threads)), predicted, p99]);
     };
 
