@@ -260,7 +260,7 @@ async fn delete(session: &Session<'_>, name: PlayerName) -> Result<(), Failure> 
             if session.globals.json {
                 stdout::json(&json!({ "outcome": "deleting", "fields": account.fields }))?;
             } else {
-                stdout::note(format!("{player} is banned; {} to free", text::count(account.fields, "field")));
+                stdout::note(format!("{player} is locked out; {} to free", text::count(account.fields, "field")));
             }
         }
         if since.elapsed() >= STALL_TIMEOUT.max(session.globals.timeout) {
