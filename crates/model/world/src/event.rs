@@ -67,9 +67,9 @@ kinds! {
     Abandoned: "abandoned", true, THIRD;
     /// `player` has bought the field from `other`, for `acorns`.
     Bought: "bought", true, THIRD;
-    /// A trade has moved the field from `other` to `player`.
+    /// A trade or a change has moved the field from `other` to `player`.
     Transferred: "transferred", true, THIRD;
-    /// A service or an operator has taken the field from `player`.
+    /// A service, an operator or a change has taken the field from `player`.
     Taken: "taken", true, THIRD;
     /// A service or an operator has destroyed the crop of `player`.
     Spoiled: "spoiled", true, THIRD;
@@ -361,6 +361,15 @@ impl WorldEvent {
             | Kind::TradeWithdrawn
             | Kind::TradeLapsed
             | Kind::Traded => self.other.filter(|_| self.other != self.player),
+            // Another player's change names that player as `other`.
+            Kind::DocumentWritten | Kind::DocumentRemoved | Kind::Boosted | Kind::Claimed => {
+                self.player.filter(|_| self.other.is_some())
+            }
+            // A trade has events of its own. After a change, the loser is told, unless the change was the loser's.
+            Kind::Transferred => match self.call.as_deref() {
+                Some((caller, _)) if Some(*caller) == self.other => self.player,
+                _ => self.other.filter(|_| self.call.is_some() || self.origin.is_some()),
+            },
             _ => None,
         }
     }

@@ -15,6 +15,7 @@ use wire::history::{
     HistoryAnswer, HistoryAsk, HistoryCall, HistoryFailure, HistoryQuery, HistoryReply, PageStart, SYNC_TIMEOUT,
 };
 use wire::{AnswerBody, Refusal, RequestBody};
+use world::RuleBook;
 
 /// How often the service looks for nodes that have joined.
 const DISCOVERY_INTERVAL: Duration = Duration::from_secs(1);
@@ -62,7 +63,7 @@ async fn poll(client: Client, node: NodeId, shared: Arc<SharedFeed>) -> ServiceE
                 for (number, call) in new {
                     let (client, shared, window) = (client.clone(), shared.clone(), window.clone());
                     calls.spawn(async move {
-                        let (reply, _permit) = reply(&shared, &window, call).await;
+                        let (reply, _permit) = reply(&shared, &window, client.rules(), call).await;
                         if ask(&client, node, HistoryAsk::Reply(number, reply)).await == Err(Unanswered::TooOld) {
                             let _ = ask(
                                 &client,
@@ -94,6 +95,7 @@ async fn ask(client: &Client, node: NodeId, ask: HistoryAsk) -> Result<AnswerBod
 async fn reply<'a>(
     shared: &Arc<SharedFeed>,
     window: &'a Semaphore,
+    rules: Arc<RuleBook>,
     mut call: HistoryCall,
 ) -> (HistoryReply, Option<SemaphorePermit<'a>>) {
     let (deadline, expiry) = (Instant::now() + call.wait(), Instant::now() + call.timeout());
@@ -110,7 +112,8 @@ async fn reply<'a>(
             return (HistoryReply::Failed(HistoryFailure::Busy), None);
         };
         let (may_wait, asked, refreshes) = (Instant::now() < deadline, call.clone(), std::mem::take(&mut is_first));
-        let end = match (shared.access(move |shared| read(shared, &asked, refreshes)).await, &mut call.query) {
+        let rules = rules.clone();
+        let end = match (shared.access(move |shared| read(shared, &rules, &asked, refreshes)).await, &mut call.query) {
             (HistoryReply::Events(page), HistoryQuery::Events(query))
                 if page.events.is_empty() && !page.has_more && may_wait =>
             {
@@ -145,7 +148,7 @@ async fn catch_up(shared: &SharedFeed) -> Result<(), HistoryFailure> {
 }
 
 /// The first read of a call `refreshes`, because its caller may have seen later events at another process.
-fn read(shared: &SharedFeed, call: &HistoryCall, refreshes: bool) -> HistoryReply {
+fn read(shared: &SharedFeed, rules: &RuleBook, call: &HistoryCall, refreshes: bool) -> HistoryReply {
     // Another process can then answer in time. A full database can still be read.
     if *shared.role.borrow() == Role::Failing(DatabaseFault::Unavailable) {
         return HistoryReply::Failed(HistoryFailure::Database);
@@ -157,7 +160,9 @@ fn read(shared: &SharedFeed, call: &HistoryCall, refreshes: bool) -> HistoryRepl
         HistoryQuery::NewsOf(after, filter) => Ok(feed.news(Some(*after), Some(filter)).map(HistoryReply::News)),
         HistoryQuery::Ranking(query) => Ok(feed.ranking(*query, heartbeat.now()).map(HistoryReply::Ranking)),
         HistoryQuery::Scores(query) => Ok(feed.ranking(query.clone(), heartbeat.now()).map(HistoryReply::Ranking)),
-        HistoryQuery::Events(query) => feed.page(query, call.audience).map(|page| page.map(HistoryReply::Events)),
+        HistoryQuery::Events(query) => {
+            feed.page_under(query, call.audience, &rules.mechanics.logic).map(|page| page.map(HistoryReply::Events))
+        }
     });
 
     match result {

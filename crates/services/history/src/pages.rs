@@ -6,7 +6,9 @@ use crate::feed::Feed;
 use crate::store::{Found, Lookup, MAX_FOUND, Row, Segment, StoredRow, Term};
 use std::ops::Range;
 use wire::history::{Audience, EventPage, EventQuery, FeedEvent, HistoryFailure, MAX_EVENTS, PageStart};
-use world::WorldEvent;
+use world::document::Reader;
+use world::rules::logic::GameLogic;
+use world::{PlayerName, WorldEvent};
 
 /// The most events that a query decodes, and index entries and ranges that it visits.
 const MAX_WORK: usize = 16_384;
@@ -20,11 +22,11 @@ const EVENT_OVERHEAD: usize = 16;
 const ATTEMPTS: usize = 3;
 
 /// The event as `audience` may see it, if at all.
-fn redacted(mut event: WorldEvent, audience: Audience) -> Option<WorldEvent> {
+fn redacted(mut event: WorldEvent, audience: Audience, logic: &GameLogic) -> Option<WorldEvent> {
     event.gains.clear();
     let may_read = match audience {
         Audience::Trusted => return Some(event),
-        Audience::Player(player) => event.is_shown_to(player),
+        Audience::Player(player) => event.is_shown_to(player) || is_readable_write(&event, player, logic),
         Audience::Public => event.kind.is_public(),
     };
     if let Some(origin) = &mut event.origin {
@@ -32,7 +34,16 @@ fn redacted(mut event: WorldEvent, audience: Audience) -> Option<WorldEvent> {
         origin.key.clear();
     }
     event.call = None;
+    if let Some(document) = &mut event.document {
+        document.value = None;
+    }
     may_read.then_some(event)
+}
+
+/// Whether another player's change has written a document of `player` in a collection that `player` may read.
+fn is_readable_write(event: &WorldEvent, player: PlayerName, logic: &GameLogic) -> bool {
+    let collection = event.document.as_ref().and_then(|document| logic.collection(document.collection));
+    event.recipient() == Some(player) && collection.is_some_and(|it| it.read.admits(Reader::Player(player), &[player]))
 }
 
 /// A page that is being read.
@@ -41,6 +52,7 @@ struct Scan<'a> {
     epochs: &'a Epochs,
     query: &'a EventQuery,
     audience: Audience,
+    logic: &'a GameLogic,
     /// The positions that it has yet to look at.
     left: Range<u64>,
     events: Vec<FeedEvent>,
@@ -125,7 +137,16 @@ impl Scan<'_> {
 
     fn consider(&mut self, StoredRow { position, row: Row { id, time, event, .. }, bytes }: StoredRow) {
         self.pass(position);
-        if let Some(event) = redacted(event, self.audience).filter(|event| self.query.filter.matches(event)) {
+        let selected = Some(event).filter(|event| self.query.filter.matches(event));
+        // A studio's backend may pass an inbox on to its owner, so the writes in it are always as that player sees them.
+        let audience = |event: &WorldEvent| match (self.audience, self.query.filter.inbox) {
+            (Audience::Trusted, Some(owner)) if event.document.is_some() => Audience::Player(owner),
+            (audience, _) => audience,
+        };
+        if let Some(event) = selected.and_then(|event| {
+            let audience = audience(&event);
+            redacted(event, audience, self.logic)
+        }) {
             self.events.push(FeedEvent { id, cursor: self.epochs.cursor(position + 1), time, event });
             self.bytes += bytes + EVENT_OVERHEAD;
         }
@@ -158,6 +179,16 @@ fn positions(start: PageStart, kept: Range<u64>, epochs: &Epochs) -> Result<Rang
 impl Feed {
     /// The page that `query` asks for. It does not wait. [Refresh](Feed::refresh) first if the cursor may be from another process.
     pub fn page(&self, query: &EventQuery, audience: Audience) -> Result<Result<EventPage, HistoryFailure>, Error> {
+        self.page_under(query, audience, &GameLogic::default())
+    }
+
+    /// Like [`Feed::page`], in a world with this `logic`. It says which writes of their documents players may see.
+    pub fn page_under(
+        &self,
+        query: &EventQuery,
+        audience: Audience,
+        logic: &GameLogic,
+    ) -> Result<Result<EventPage, HistoryFailure>, Error> {
         let is_backwards = query.start.is_backwards();
         for _ in 0..ATTEMPTS {
             let state = self.read();
@@ -174,6 +205,7 @@ impl Feed {
                 epochs: &epochs,
                 query,
                 audience,
+                logic,
                 left,
                 events,
                 bytes: 0,

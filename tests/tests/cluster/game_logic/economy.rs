@@ -71,7 +71,10 @@ fn a_call_pays_a_seller_and_support_finds_it_under_both_but_an_export_has_no_for
             .filter(|found| *found != of_ben)
             .map_or(Ok(()), |found| Err(format!("{found:?}")))
     });
-    assert_eq!(events(&anna, "player=anna"), [json!(["paid", "ben", "anna", null])]);
+    assert_eq!(
+        events(&anna, "player=anna"),
+        [json!(["document_written", "anna", "ben", null]), json!(["paid", "ben", "anna", null])]
+    );
 
     let export = support.get("/v1/players/ben/export").expect(200);
     let written = export["events"].as_array().unwrap().iter().filter(|event| event["type"] == "document_written");
