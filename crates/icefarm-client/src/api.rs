@@ -43,11 +43,13 @@ pub mod channels {
 
 /// A studio's own data: see [`Client::document`], [`Player::edit`] and [`Service::change`]. Calls and guarded verbs need a gateway.
 pub mod documents {
-    pub use client::{ChangeReply, DocumentRead, FollowedDocument};
+    pub use client::{ChangeReply, DocumentRead, FollowedDocument, PlayerCursor, PlayerList};
     pub use world::document::Reader;
     pub use world::released::Holder;
     pub use world::shared::DocumentPage;
+    pub use world::timer::{Schedule, Timer, TimerEdit, TimerName};
     pub use world::{
-        Boost, Change, Changed, CollectionName, Document, DocumentKey, Edit, FieldPart, Json, KeyHash, OtherPart,
+        Boost, Change, Changed, CollectionName, Document, DocumentKey, Edit, FieldPart, Handover, Json, KeyHash,
+        OtherPart,
     };
 }

@@ -147,6 +147,7 @@ fn bound(key: &[u8]) -> (&'static str, Option<usize>) {
         PageKey::Documents(_) => ("documents", Some(34 * KIB)),
         PageKey::Shared(_) => ("shared", Some(26 * KIB)),
         PageKey::Lines(_) => ("lines", Some(1_100 * KIB)),
+        PageKey::Timers(_) => ("timers", Some(96 * KIB)),
         PageKey::Profile(_) => ("profile", Some(12 * KIB)),
         PageKey::JournalSegment(_) | PageKey::RequestKeys(_) | PageKey::EstateGroup(_) => ("segment", Some(20 * KIB)),
         PageKey::Journal(_) => ("journal entry", Some(6 * KIB)),

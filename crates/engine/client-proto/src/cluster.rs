@@ -6,7 +6,7 @@ use actions::{Acted, Action, ActionOutcome, ActionRequest, Actor, Binding, Bindi
 use std::pin::Pin;
 use wire::records::{RecordQuery, RecordReply};
 use wire::{Envelope, Level, Receipt, RequestNo};
-use world::{Account, Command, Outcome, PlayerName, Standing};
+use world::{Account, Change, Command, FieldPart, Outcome, PlayerName, Standing};
 
 /// The result of one operation, after all of the client's retries.
 pub type Answered<'a, T> = Pin<Box<dyn Future<Output = Result<T, Failure>> + Send + 'a>>;
@@ -83,6 +83,13 @@ impl dyn Cluster + '_ {
     pub async fn is_player(&self, player: PlayerName, level: Level) -> Result<bool, Failure> {
         let success = self.read(Read::Wallet(player), level).await?;
         if let Success::Wallet { player, .. } = success { Ok(player.is_some()) } else { Err(mismatched_answer()) }
+    }
+
+    /// The name to which `change` gives a field, if no player has ever had it. The field's shard cannot know that, and checks only
+    /// for a deletion.
+    pub async fn unknown_recipient(&self, change: &Change) -> Result<Option<PlayerName>, Failure> {
+        let Some(name) = change.field.as_ref().and_then(FieldPart::recipient) else { return Ok(None) };
+        Ok(self.account(name).await?.is_none().then_some(name))
     }
 
     /// A strong read of a record.

@@ -4,7 +4,7 @@ use crate::error::HostError;
 use bytes::Bytes;
 use paxos::{Incarnation, NodeId, Record, Slot};
 use placement::{Founding, JobId, Membership, PeerBoots, ShardId};
-use primitives::{AccessRecord, Cheer, FeatureLevel};
+use primitives::{AccessRecord, Bucket, Cheer, FeatureLevel, Millis};
 use shard::game::LazyPage;
 use shard::{CheckpointDelta, Origin, Replica};
 use std::collections::BTreeMap;
@@ -70,6 +70,8 @@ pub enum Effect {
     StoreAccess(Vec<AccessRecord>),
     /// Pass this sample to the node's auditor, or drop it if the auditor is busy.
     Audit(Box<Sample>),
+    /// Have the node's gateway fire the timers that are due at this time in the shard of this bucket. The effect may be dropped.
+    TimersDue(Bucket, Millis),
     /// Report that this shard's state after this slot differs from that peer's.
     Diverged(ShardId, Slot, NodeId),
     /// Log an order that the directory has applied under this node's leadership, with its job.
@@ -105,6 +107,7 @@ impl Effect {
             | Self::StoreCheers(_)
             | Self::StoreAccess(_)
             | Self::Audit(_)
+            | Self::TimersDue(..)
             | Self::Diverged(..)
             | Self::OrderApplied(..)
             | Self::Proposed(_) => Phase::Background,

@@ -36,6 +36,7 @@
 //! | `clients` | admission, refusals, forwarding, answers and the gateway's subscription |
 //! | `heat` | the busiest shards, chunks, players and keys |
 //! | `access` | the copy of the access list, and its spreading |
+//! | `alarms` | when the node's gateway must fire a shard's timers |
 //! | `sweeper` | the pace at which leaders search their shards for lines to erase |
 //! | `cheers` | the durable outbox of cheers |
 //! | `membership` | replicas that join, leave, split and merge |
@@ -45,6 +46,7 @@
 #![cfg_attr(not(test), warn(clippy::wildcard_enum_match_arm))]
 
 mod access;
+mod alarms;
 mod batch_reads;
 mod cheers;
 mod clients;

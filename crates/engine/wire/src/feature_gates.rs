@@ -219,6 +219,7 @@ impl RecordReply {
     fn since(&self) -> FeatureLevel {
         match self {
             Self::Lines(lines) if lines.kept.is_some() || lines.is_reader_ahead => FeatureLevel::SEVENTH,
+            Self::Timers(..) | Self::Players(_) => FeatureLevel::SEVENTH,
             Self::Lines(_) | Self::Channel(_) => FeatureLevel::SIXTH,
             Self::Shared(_) | Self::List(_) => FeatureLevel::FIFTH,
             Self::Player(_) | Self::Documents(_) | Self::Rejected(_) => FeatureLevel::FOURTH,

@@ -70,11 +70,15 @@ pub enum ProcessFault {
     DiskFull,
     /// A standalone gateway does not reach nodes that run.
     CutOff,
+    /// A shard that a node leads has a timer that is more than a minute late.
+    TimersOverdue,
+    /// A restore holds the timers of a shard that a node leads.
+    TimersHeld,
 }
 
 impl ProcessFault {
     /// All faults.
-    pub const ALL: [Self; 14] = [
+    pub const ALL: [Self; 16] = [
         Self::GameServer,
         Self::NotServing,
         Self::StaleSeeds,
@@ -89,6 +93,8 @@ impl ProcessFault {
         Self::DiskStalled,
         Self::DiskFull,
         Self::CutOff,
+        Self::TimersOverdue,
+        Self::TimersHeld,
     ];
 
     /// The feature level with which this was introduced.
@@ -119,6 +125,8 @@ impl ProcessFault {
             Self::DiskStalled => "disk_stalled",
             Self::DiskFull => "disk_full",
             Self::CutOff => "gateway_cut_off",
+            Self::TimersOverdue => "timers_overdue",
+            Self::TimersHeld => "timers_held",
         }
     }
 }

@@ -6,10 +6,12 @@ use primitives::Permission;
 use serde::{Deserialize, Serialize};
 use world::channel::{ChannelAddress, ChannelId, ChannelState, Lines};
 use world::document::{Reader, Selection};
+use world::player_list::{PlayerPart, PlayerRange};
 use world::shared::{DocumentPage, SharedId, SharedState};
+use world::timer::{DueCursor, Timer};
 use world::{
-    Account, Bucket, Document, FeatureLevel, PlayerName, PlayerPage, PlayerState, Progress, Rejection, Standing,
-    Target, WorldSeed,
+    Account, Bucket, Document, FeatureLevel, Millis, PlayerName, PlayerPage, PlayerState, Progress, Rejection,
+    Standing, Target, WorldSeed,
 };
 
 /// A query of one record. Each variant has a row in [`RecordQuery::declaration`].
@@ -37,6 +39,12 @@ pub enum RecordQuery {
     Lines(ChannelAddress, u64, Reader),
     /// What a subscriber lacks of a channel after the line with this number, and the channel's readers.
     Channel(ChannelId, u64),
+    /// A player's timers.
+    Timers(PlayerName),
+    /// The timers that are due at this time in the shard of this bucket, from a cursor on.
+    DueTimers(Bucket, Millis, Option<DueCursor>),
+    /// A part of the list of all players.
+    Players(PlayerRange),
 }
 
 /// What the cluster must know of a [`RecordQuery`] besides its answer.
@@ -58,7 +66,7 @@ impl RecordQuery {
     /// The query's row.
     pub fn declaration(&self) -> RecordDeclaration<'_> {
         use Permission::{Audit, Ban, Delete, Export, Login, Read, Revoke, Show, Unban, Unlink};
-        use PlayerPage::{Activity, Documents};
+        use PlayerPage::{Activity, Documents, Timers};
         type Permissions = &'static [Permission];
         const MODERATION: Permissions = &[Export, Unlink, Ban, Unban, Revoke, Delete];
 
@@ -103,6 +111,10 @@ impl RecordQuery {
                 (Target::Channel(channel), 6, on_behalf_of(reader, channel.holder.player().is_some()))
             }
             Self::Channel(id, _) => (Target::Bucket(id.bucket()), 6, (None, &[Read], &[])),
+            Self::Timers(player) => (Target::Player(player, &[Timers]), 7, (None, &[Read], &[Export])),
+            Self::DueTimers(first, ..) | Self::Players(PlayerRange { first, .. }) => {
+                (Target::Bucket(first), 7, (None, &[Read], &[]))
+            }
         };
         RecordDeclaration { target, since: FeatureLevel(since), owner, needs, alternatives }
     }
@@ -140,4 +152,8 @@ pub enum RecordReply {
     Lines(Lines),
     /// The reply to [`RecordQuery::Channel`].
     Channel(ChannelState),
+    /// The reply to [`RecordQuery::Timers`], or to [`RecordQuery::DueTimers`] with the cursor of any further ones.
+    Timers(Vec<Timer>, Option<DueCursor>),
+    /// The reply to [`RecordQuery::Players`].
+    Players(PlayerPart),
 }

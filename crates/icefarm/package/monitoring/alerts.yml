@@ -336,6 +336,20 @@ groups:
         annotations:
           summary: "Calls or guards get no valid answer from the game's server"
           runbook: "The game server fails"
+      - alert: IcefarmTimersOverdue
+        expr: max(icefarm_process_fault{fault="timers_overdue"}) == 1
+        for: 3m
+        labels: { severity: warning }
+        annotations:
+          summary: "A timer is minutes late: `icefarm admin status` names the oldest"
+          runbook: "Timers do not fire"
+      - alert: IcefarmTimersHeld
+        expr: max(icefarm_process_fault{fault="timers_held"}) == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "This cluster was restored, and its timers wait for `icefarm timer release`"
+          runbook: "Timers do not fire"
       - alert: IcefarmRetentionDelayed
         expr: max(icefarm_process_fault{fault="retention_delayed"}) == 1
         for: 1h

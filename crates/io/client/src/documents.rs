@@ -5,11 +5,11 @@ use crate::error::Error;
 use crate::player::{Player, Reply, mismatched_answer};
 use crate::service::{Service, random_key};
 use actions::{Action, ActionOutcome, ActionRejection};
-use client_proto::{Read, SlaResult, Success};
+use client_proto::{Cluster, Read, SlaResult, Success};
 use wire::Receipt;
 use wire::records::{RecordQuery, RecordReply};
 use world::document::{Reader, Selection};
-use world::{Change, Changed, CollectionName, Command, Document, Holder, Outcome, PlayerName};
+use world::{Change, Changed, CollectionName, Command, Document, Holder, Outcome, PlayerName, Rejection, counters};
 
 /// The result of reading a document.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -61,6 +61,28 @@ impl Client {
         Ok(DocumentRead { document: documents.pop(), receipt, sla: details.sla.map(|sla| *sla) })
     }
 
+    /// The counter for which the rules have rejected a `change` of `player`. A rejection names only the collection, so this may read the
+    /// document again, and finds nothing if the counter has recovered meanwhile.
+    #[doc(hidden)]
+    pub async fn rejected_counter(&self, player: PlayerName, change: &Change, error: &Error) -> Option<String> {
+        let Error::Rejected(Rejection::OutOfRange { collection } | Rejection::NotAnInteger { collection }, _) = *error
+        else {
+            return None;
+        };
+        let own = change.documents.iter().map(|edit| (Some(Holder::Player(player)), edit));
+        let second = change.edits().skip(change.documents.len()).map(|edit| (change.second_holder(), edit));
+
+        for (holder, edit) in
+            own.chain(second).filter(|(_, edit)| edit.collection == collection && edit.has_additions())
+        {
+            let document = self.documents(Selection::One(holder?, collection), Reader::Service).await.ok()?.pop();
+            if let Some(member) = counters::failing_member(document.and_then(|it| it.value).as_ref(), &edit.add) {
+                return Some(member.to_owned());
+            }
+        }
+        None
+    }
+
     /// A strong read of several documents.
     pub(crate) async fn documents(&self, selection: Selection, reader: Reader) -> Result<Vec<Document>, Error> {
         let read = Read::Record(RecordQuery::Documents(selection, reader));
@@ -101,6 +123,10 @@ impl Service {
         key: impl Into<Option<&str>>,
     ) -> Result<ChangeReply, Error> {
         let key = key.into().map_or_else(random_key, |key| Ok(key.to_owned()))?;
+        if let Some(player) = <dyn Cluster>::unknown_recipient(self.client(), &change).await? {
+            return Err(Error::Rejected(Rejection::NoSuchPlayer { player }, Vec::new()));
+        }
+
         let action = Action::Change(player.into(), Box::new(change));
         let (acted, receipt) = match self.send(action, key).await? {
             Success::Acted(acted, receipt) => (acted, receipt),

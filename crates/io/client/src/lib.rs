@@ -26,6 +26,7 @@ mod node_cache;
 mod pending;
 mod pipeline;
 mod player;
+mod player_list;
 mod profile;
 mod profile_file;
 mod redaction;
@@ -37,6 +38,7 @@ mod sites;
 mod status;
 mod stopwatch;
 mod subscriptions;
+mod timers;
 mod trace;
 mod watch;
 
@@ -61,6 +63,7 @@ pub use history::{History, Subscription};
 pub use pending::PendingClient;
 pub use pipeline::{Completion, Completions, Job, Submitter};
 pub use player::{Following, Player, PlayerReport, ProgressReport, Reply, Submission};
+pub use player_list::{MAX_LISTED_PLAYERS, NotAPlayerCursor, PlayerCursor, PlayerList};
 pub use profile::{NodeEntry, Profile, ProfileError};
 #[doc(hidden)]
 pub use redaction::{Deletions, Redaction};

@@ -46,6 +46,11 @@ impl FairQueue {
         work.await
     }
 
+    /// How many players have a request that runs or waits.
+    pub fn players(&self) -> usize {
+        self.players.len()
+    }
+
     fn enter(&self, player: PlayerName) -> Request<'_> {
         let new = || Arc::new(PlayerQueue { permits: Semaphore::new(self.per_player), turn: Mutex::new(()) });
         let (own, requests) = &mut *self.players.entry(player).or_insert_with(|| (new(), 0));

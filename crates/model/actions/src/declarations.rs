@@ -67,7 +67,7 @@ impl Action {
     pub fn declaration(&self) -> Declaration<'_> {
         use Audit::{Keyed, Logged, Skipped};
         use Payload::Empty;
-        use PlayerPage::{Activity, All, Documents};
+        use PlayerPage::{Activity, All, Documents, Timers};
         use Senders::{Cleanup, Delegates, Gateways, Operators, Owner, Services};
 
         // The first two columns: the player concerned, and the target.
@@ -114,7 +114,8 @@ impl Action {
             }
             Self::Own(player, _) => (home(player, &[Activity]), 3, Owner, Skipped, Empty),
             Self::Change(player, ref change) => {
-                let place = player.map_or((None, second_part(change)), |player| home(player, &[Activity, Documents]));
+                let place =
+                    player.map_or((None, second_part(change)), |player| home(player, PlayerPage::of_change(change)));
                 (place, change.since().0, Services(Permission::Write), Keyed("change"), Payload::Change(change))
             }
             Self::Post(ref post) => {
@@ -125,7 +126,16 @@ impl Action {
                 ((None, Target::Channel(&line.channel)), 6, Services(Permission::Ban), Logged("remove-line"), Empty)
             }
             Self::Purge(ref purge) => ((None, Target::Channel(&purge.channel)), 7, Operators, Skipped, Empty),
-            Self::SkipNumbers(first) => (bucket(None, first), 7, Operators, Skipped, Empty),
+            Self::SkipNumbers(first) | Self::ReleaseTimers(first) => {
+                (bucket(None, first), 7, Operators, Skipped, Empty)
+            }
+            Self::FireTimer(player, ref firing) => {
+                let payload = firing.answer.change().map_or(Empty, Payload::Change);
+                (home(player, &[Activity, Documents, Timers]), 7, Gateways, Skipped, payload)
+            }
+            Self::AdvanceTimer(player, _) => {
+                (home(player, &[Timers]), 7, Services(Permission::Write), Logged("fire-timer"), Empty)
+            }
         };
         Declaration { player, target, since: FeatureLevel(since), senders, audit, payload }
     }

@@ -101,6 +101,11 @@ impl JournalEntry {
             request.action = Action::Change(post.channel.holder.player(), Box::default());
             self.outcome = Ok(ActionOutcome::Changed(Box::default()));
         }
+        // Timers are private to the game.
+        if let Action::AdvanceTimer(player, _) = request.action {
+            request.action = Action::Change(Some(player), Box::default());
+            self.outcome = Ok(ActionOutcome::Changed(Box::default()));
+        }
         let Action::Change(_, change) = &mut request.action else { return self };
         let whole: Change = std::mem::take(change);
         change.charge = whole.charge;

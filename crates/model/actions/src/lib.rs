@@ -24,6 +24,7 @@ use world::channel::{LineId, Post, Purge};
 use world::event::EventOrigin;
 use world::progress::Delivery;
 use world::rules::Mechanics;
+use world::timer::{Firing, TimerName};
 use world::{Acorns, Bucket, Change, ChunkId, FieldId, LoginId, Millis, PlayerName, Progress, WorldSeed};
 
 /// The bucket of the access list.
@@ -97,6 +98,12 @@ pub enum Action {
     Purge(Box<Purge>),
     /// Moves the versions and numbers in the shard of this bucket past those of a lost history. A repeat skips further.
     SkipNumbers(Bucket),
+    /// An attempt at a player's timer. It is void unless the timer has this version, and its next attempt is due.
+    FireTimer(PlayerName, Box<Firing>),
+    /// Makes a player's timer due now.
+    AdvanceTimer(PlayerName, TimerName),
+    /// Lets the timers fire that a restore has held in the shard of this bucket.
+    ReleaseTimers(Bucket),
 }
 
 /// The buckets of one [`Action::ForgetErrands`]. Each may take the read of a page.
@@ -283,6 +290,11 @@ impl Action {
         amounts.into_iter().filter(|(_, acorns)| *acorns > Acorns::ZERO).collect()
     }
 
+    /// Whether a service needs the permission to take land, besides that of the action.
+    pub fn takes_land(&self) -> bool {
+        matches!(self, Self::Change(_, change) if change.has_handover())
+    }
+
     /// The arguments in the audit log, for people.
     pub(crate) fn detail(&self) -> String {
         match *self {
@@ -293,6 +305,7 @@ impl Action {
             Self::Change(_, ref change) => change.describe(),
             Self::Note(ref note) => note.detail.clone(),
             Self::Post(ref post) => post.channel.to_string(),
+            Self::AdvanceTimer(_, ref name) => name.to_string(),
             Self::RemoveLine(ref line) => format!("line {} in {}", line.number, line.channel),
             _ => String::new(),
         }

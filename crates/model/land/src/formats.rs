@@ -18,6 +18,7 @@ use crate::parts::ledger::wallets::Wallet;
 use crate::parts::profiles::Profile;
 use crate::parts::shared_documents::SharedRow;
 use crate::parts::tenures::Tenure;
+use crate::parts::timers::TimerRow;
 use actions::Binding;
 use actions::journal::JournalEntry;
 use primitives::AccessRecord;
@@ -52,6 +53,7 @@ pub struct PageFormats {
     documents: DocumentSet,
     shared: SharedRow,
     lines: ChannelRow,
+    timers: TimerRow,
 }
 
 /// Exposes a private enum of the page `Affairs`. The test finds all variants of an enum only if it traces that enum on its own.

@@ -23,6 +23,8 @@ pub enum Landscape {
 
 /// The upper half of every seed with continents. Seeds stay far below 2^53, so that JSON readers keep them exact.
 const CONTINENTS: u64 = 0x1_cea9;
+/// The upper half of every seed of a flat world.
+const FLAT: u64 = 0x1_f1a7;
 
 impl WorldSeed {
     /// The seed that grows into `landscape` from a number that people write. With continents, such numbers have 32
@@ -32,6 +34,16 @@ impl WorldSeed {
             Landscape::Hills => Some(Self(number)),
             Landscape::Continents => u32::try_from(number).ok().map(|low| Self(CONTINENTS << 32 | u64::from(low))),
         }
+    }
+
+    /// The seed of [hills](Landscape::Hills) without lakes and rocks, so that every field can be owned.
+    pub fn flat(number: u32) -> Self {
+        Self(FLAT << 32 | u64::from(number))
+    }
+
+    /// Whether this is a [flat](WorldSeed::flat) world's seed.
+    pub fn is_flat(self) -> bool {
+        self.0 >> 32 == FLAT
     }
 
     /// The landscape that grows from this seed.

@@ -9,8 +9,8 @@
 
 use world::{Bucket, FieldId, PlayerName, TerrainMap, WorldSeed, grid::GRID};
 
-/// The last three have continents.
-const SEEDS: [u64; 9] = [
+/// Three have continents, and the last is flat.
+const SEEDS: [u64; 10] = [
     0,
     1,
     20_020_315,
@@ -20,6 +20,7 @@ const SEEDS: [u64; 9] = [
     0x1_cea9_0000_0000,
     0x1_cea9_0003_6b36,
     0x1_cea9_ffff_ffff,
+    0x1_f1a7_0000_0007,
 ];
 
 fn main() {

@@ -5,11 +5,13 @@
 //! | the documents' owner | [`Command::Edit`](crate::Command::Edit) | the request table |
 //! | a gateway, for the game server that has answered a call | [`Command::Call`](crate::Command::Call) | the request table |
 //! | a service | `actions::Action::Change` | the journal |
+//! | a gateway, for the game server that has answered a timer | `actions::Action::FireTimer` | the timer's version |
 
 use crate::counters::{Additions, MAX_ADDITIONS, MAX_COUNT, MAX_MEMBER_BYTES};
 use crate::json::InvalidJson;
 use crate::rules::logic::{MAX_COLLECTIONS, MAX_FIELD_BYTES, MAX_PLAYER_BYTES};
 use crate::shared::MAX_READERS;
+use crate::timer::{MAX_TIMERS, TimerEdit};
 use crate::{Acorns, CollectionName, FieldId, Holder, Json, PlayerName, PlayerView};
 use crate::{Boost, DocumentKey, FeatureLevel};
 use serde::{Deserialize, Serialize};
@@ -42,9 +44,12 @@ pub struct Change {
     #[doc(hidden)]
     #[serde(default)]
     pub call: Option<Box<str>>,
+    /// The player's timers.
+    #[serde(default)]
+    pub timers: Vec<TimerEdit>,
 }
 
-primitives::serialize_trailing!(Change as "DocumentChange" { charge, grant, documents, field; other, call });
+primitives::serialize_trailing!(Change as "DocumentChange" { charge, grant, documents, field; other, call, timers });
 
 /// The part of a [`Change`] that concerns a field.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
@@ -64,9 +69,23 @@ pub struct FieldPart {
     /// Whether the field must have no owner.
     #[serde(default)]
     pub free: bool,
+    /// The field's change of owner. The documents are written after it.
+    #[serde(default)]
+    pub handover: Option<Handover>,
 }
 
-primitives::serialize_trailing!(FieldPart as "FieldPart" { field, owner, version, documents; boost, free });
+primitives::serialize_trailing!(FieldPart as "FieldPart" { field, owner, version, documents; boost, free, handover });
+
+/// A change of a field's owner. It has no effect on a field that is already in that state.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename = "FieldHandover")]
+#[non_exhaustive]
+pub enum Handover {
+    /// This player gets the field, with its crop and its buildings.
+    GiveTo(PlayerName),
+    /// The field becomes free, and loses all that is on it.
+    Release,
+}
 
 /// The part of a [`Change`] that concerns a key, or another player.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
@@ -114,6 +133,8 @@ pub enum CallAnswer {
     Missing,
     /// Like [`CallAnswer::Done`], but a conflict is logged as [`Retry`](crate::Rejection::Retry), and a gateway then asks the server again.
     Attempt(Option<Json>, Change),
+    /// An attempt with the conditions of the one before. Only a lock leads to another: a condition that fails again would always fail.
+    Repeat(Option<Json>, Change),
 }
 
 /// What a change has done.
@@ -164,7 +185,7 @@ pub enum InvalidChange {
     #[error("only a document under a key has readers, and at most {MAX_READERS}")]
     Readers,
     /// A player's own change has what only a service may do.
-    #[error("only services and calls change keys, other players and crops")]
+    #[error("only services and calls change keys, other players, crops, owners and timers")]
     NotOwn,
     /// Additions exceed a limit.
     #[error(
@@ -180,6 +201,15 @@ pub enum InvalidChange {
     /// A payment goes to a key.
     #[error("only a player can be paid")]
     Payee,
+    /// It names a timer twice, or more than a player can have.
+    #[error("a change names at most {MAX_TIMERS} timers, each once")]
+    Timers,
+    /// A timer is too far in the future.
+    #[error("a timer's time is in milliseconds: `in_ms` is at most ten years, and `at_ms` is below 2^43")]
+    TimerTime,
+    /// The field gets a boost and another owner.
+    #[error("a field gets at most one of `boost`, `give_to` and `release`")]
+    BoostAndHandover,
 }
 
 impl Edit {
@@ -244,19 +274,26 @@ impl Edit {
 impl FieldPart {
     /// Edits the documents of `field`, whoever owns it.
     pub fn new(field: FieldId, documents: Vec<Edit>) -> Self {
-        Self { field, owner: None, version: None, documents, boost: Boost::default(), free: false }
+        Self { field, owner: None, version: None, documents, boost: Boost::default(), free: false, handover: None }
     }
 
     /// The feature level that the part needs.
     #[doc(hidden)]
     pub fn since(&self) -> FeatureLevel {
-        if self.free || self.documents.iter().any(Edit::has_additions) {
+        if self.handover.is_some() {
+            FeatureLevel::SEVENTH
+        } else if self.free || self.documents.iter().any(Edit::has_additions) {
             FeatureLevel::SIXTH
         } else if self.boost.is_empty() {
             FeatureLevel::FOURTH
         } else {
             FeatureLevel::FIFTH
         }
+    }
+
+    /// The player who is to get the field.
+    pub fn recipient(&self) -> Option<PlayerName> {
+        if let Some(Handover::GiveTo(player)) = self.handover { Some(player) } else { None }
     }
 
     /// The size of its values.
@@ -316,12 +353,15 @@ impl Change {
     /// The feature level that the change needs.
     #[doc(hidden)]
     pub fn since(&self) -> FeatureLevel {
-        if self.call.is_some() || self.documents.iter().any(Edit::has_additions) {
-            return FeatureLevel::SIXTH;
-        }
-
+        let own = if !self.timers.is_empty() {
+            FeatureLevel::SEVENTH
+        } else if self.call.is_some() || self.documents.iter().any(Edit::has_additions) {
+            FeatureLevel::SIXTH
+        } else {
+            FeatureLevel::FOURTH
+        };
         let parts = self.field.iter().map(FieldPart::since).chain(self.other.as_deref().map(OtherPart::since));
-        parts.fold(FeatureLevel::FOURTH, Ord::max)
+        parts.fold(own, Ord::max)
     }
 
     /// The size of its values.
@@ -329,6 +369,7 @@ impl Change {
         bytes(&self.documents)
             + self.field.as_ref().map_or(0, FieldPart::bytes)
             + self.other.as_deref().map_or(0, OtherPart::bytes)
+            + self.timers.iter().map(TimerEdit::bytes).sum::<usize>()
     }
 
     /// Checks the limits that hold in any world.
@@ -347,6 +388,14 @@ impl Change {
         if self.field.as_ref().is_some_and(|part| part.free && part.owner.is_some()) {
             return Err(InvalidChange::FreeAndOwned);
         }
+        if self.has_handover() && self.has_boost() {
+            return Err(InvalidChange::BoostAndHandover);
+        }
+        let timers: BTreeSet<_> = self.timers.iter().map(|edit| &edit.name).collect();
+        if timers.len() < self.timers.len() || timers.len() > MAX_TIMERS {
+            return Err(InvalidChange::Timers);
+        }
+        self.timers.iter().try_for_each(TimerEdit::check)?;
         fits("a call's name", self.call.as_deref().map_or(0, str::len), MAX_CALL_NAME)?;
 
         let of_field = self.field.iter().flat_map(|part| &part.documents);
@@ -369,18 +418,16 @@ impl Change {
         if self.is_for_services() { Err(InvalidChange::NotOwn) } else { self.check() }
     }
 
-    /// The field's part, if the change has no other.
+    /// The field's part, if the change has no other. A handover always needs a player, whose errand the field's leader can screen.
     #[doc(hidden)]
     pub fn only_field(&self) -> Option<&FieldPart> {
-        self.field.as_ref().filter(|_| self.documents.is_empty() && !self.has_acorns())
+        self.field.as_ref().filter(|_| !self.has_own_part() && !self.has_handover())
     }
 
     /// The key's part, if the change has no other.
     #[doc(hidden)]
     pub fn only_key(&self) -> Option<&OtherPart> {
-        self.other
-            .as_deref()
-            .filter(|part| part.holder.key().is_some() && self.documents.is_empty() && !self.has_acorns())
+        self.other.as_deref().filter(|part| part.holder.key().is_some() && !self.has_own_part())
     }
 
     /// The holder of the part that is not the player's.
@@ -394,6 +441,23 @@ impl Change {
     pub fn edits(&self) -> impl Iterator<Item = &Edit> {
         let of_other = self.other.iter().flat_map(|part| &part.documents);
         self.documents.iter().chain(self.field.iter().flat_map(|part| &part.documents)).chain(of_other)
+    }
+
+    /// Whether both changes depend on the same versions, and on the same state of a field.
+    #[doc(hidden)]
+    pub fn has_conditions_of(&self, other: &Self) -> bool {
+        let conditions = |change: &Self| {
+            let versions = change.edits().filter_map(|edit| Some((edit.collection, edit.expects?)));
+            let of_field = change.field.as_ref().map(|part| (part.owner, part.free, part.version));
+            (change.second_holder(), of_field, versions.collect::<Vec<_>>())
+        };
+        conditions(self) == conditions(other)
+    }
+
+    /// Whether the change gives a field away, or frees it.
+    #[doc(hidden)]
+    pub fn has_handover(&self) -> bool {
+        self.field.as_ref().is_some_and(|part| part.handover.is_some())
     }
 
     /// The change with a digest in place of each value, each list of readers, and the additions to each document. The journal outlives the documents, and must not keep their text.
@@ -424,6 +488,9 @@ impl Change {
             }
             edit.readers = edit.readers.as_deref().map(readers);
         }
+        for (_, arguments) in change.timers.iter_mut().filter_map(|edit| edit.set.as_mut()) {
+            *arguments = value(arguments);
+        }
         change
     }
 
@@ -441,19 +508,31 @@ impl Change {
             format!("{verb} {}", edit.collection)
         });
 
+        let timers = self
+            .timers
+            .iter()
+            .map(|edit| format!("{} the timer {}", if edit.set.is_some() { "sets" } else { "cancels" }, edit.name));
+
         let boost = self.has_boost().then(|| "boosts the crop".to_owned());
+        let handover = self.field.as_ref().and_then(|part| part.handover).map(|handover| match handover {
+            Handover::GiveTo(player) => format!("gives the field to {player}"),
+            Handover::Release => "frees the field".to_owned(),
+        });
         let second = self.second_holder().map(|holder| match holder {
             Holder::Field(field) => format!("at {field}"),
             Holder::Key(key) => format!("under {key:?}"),
             Holder::Player(other) => format!("with {other}"),
         });
-        let effects =
-            acorns.map(|(verb, amount)| format!("{verb} {amount} acorns")).chain(edits).chain(boost).chain(second);
-        effects.collect::<Vec<_>>().join(", ")
+        let own = acorns.map(|(verb, amount)| format!("{verb} {amount} acorns")).chain(edits).chain(timers);
+        own.chain(boost).chain(handover).chain(second).collect::<Vec<_>>().join(", ")
     }
 
     fn is_for_services(&self) -> bool {
-        self.other.is_some() || self.has_boost()
+        self.other.is_some() || self.has_boost() || self.has_handover() || !self.timers.is_empty()
+    }
+
+    fn has_own_part(&self) -> bool {
+        self.has_acorns() || !self.documents.is_empty() || !self.timers.is_empty()
     }
 
     fn has_boost(&self) -> bool {
@@ -469,7 +548,9 @@ impl CallAnswer {
     /// The result and the change, if the server has given them.
     pub fn content(&self) -> Option<(Option<&Json>, &Change)> {
         match self {
-            Self::Done(result, change) | Self::Attempt(result, change) => Some((result.as_ref(), change)),
+            Self::Done(result, change) | Self::Attempt(result, change) | Self::Repeat(result, change) => {
+                Some((result.as_ref(), change))
+            }
             Self::Refused | Self::Missing => None,
         }
     }
@@ -496,6 +577,12 @@ impl Changed {
     pub fn version(&self, collection: CollectionName) -> Option<u64> {
         self.versions.iter().find(|(name, _)| *name == collection).map(|(_, version)| *version)
     }
+}
+
+/// Whether `text` has 1 to [`MAX_CALL_NAME`] letters, digits and `-_.`.
+pub fn is_call_name(text: &str) -> bool {
+    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte);
+    (1..=MAX_CALL_NAME).contains(&text.len()) && text.bytes().all(is_allowed)
 }
 
 /// Checks the collections and the readers of edits that are under `key`, or else on players and fields.
@@ -534,6 +621,6 @@ fn bytes(edits: &[Edit]) -> usize {
     edits.iter().filter_map(Edit::stored).map(Json::bytes).chain(members).sum()
 }
 
-fn fits(what: &'static str, bytes: usize, max: usize) -> Result<(), InvalidChange> {
+pub(crate) fn fits(what: &'static str, bytes: usize, max: usize) -> Result<(), InvalidChange> {
     if bytes <= max { Ok(()) } else { Err(InvalidChange::TooLarge { what, bytes, max }) }
 }

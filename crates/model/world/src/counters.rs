@@ -61,6 +61,13 @@ pub fn add(document: Option<&Json>, additions: &Additions) -> Result<Json, Addit
     Ok(Json::from_compact(result + &text[copied..]))
 }
 
+/// The first of the `additions` that `document` does not allow.
+pub fn failing_member<'a>(document: Option<&Json>, additions: &'a Additions) -> Option<&'a str> {
+    let fails =
+        |(member, amount): &(&String, &i64)| add(document, &Additions::from([((*member).clone(), **amount)])).is_err();
+    additions.iter().find(fails).map(|(member, _)| member.as_str())
+}
+
 /// Of members with the same name, the last one counts, as in JavaScript.
 fn members(object: &str) -> Option<BTreeMap<String, &RawValue>> {
     serde_json::from_str(object).ok()

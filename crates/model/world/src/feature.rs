@@ -11,7 +11,11 @@ pub use primitives::FeatureLevel;
 
 impl CallAnswer {
     pub(crate) fn since(&self) -> FeatureLevel {
-        let own = if matches!(self, Self::Attempt(..)) { FeatureLevel::FIFTH } else { FeatureLevel::FOURTH };
+        let own = match self {
+            Self::Done(..) | Self::Refused | Self::Missing => FeatureLevel::FOURTH,
+            Self::Attempt(..) => FeatureLevel::FIFTH,
+            Self::Repeat(..) => FeatureLevel::SEVENTH,
+        };
         self.content().map_or(own, |(_, change)| change.since().max(own))
     }
 }

@@ -23,8 +23,9 @@
 //! | `short_name` | the names of collections, channels and rankings |
 //! | [`counters`] | the integer members of documents, and additions to them |
 //! | [`change`], [`boost`] | atomic changes of a wallet, documents and a crop; the answers to calls |
+//! | [`timer`] | the timers that changes set, and their firings |
 //! | [`progress`], [`first_orders`] | a player's level, daily orders and camps; the orders for newcomers |
-//! | [`player_state`] | the state of one player |
+//! | [`player_state`], [`player_list`] | the state of one player; the list of all |
 //! | [`rejection`] | why the rules reject a command |
 //! | [`event`] | the changes of the world, for the history service |
 //! | [`released`] | commands, rejections and holders as earlier releases have them |
@@ -42,6 +43,7 @@ pub mod first_orders;
 pub mod json;
 pub mod outcome;
 pub mod play;
+pub mod player_list;
 pub mod player_state;
 pub mod plots;
 pub mod progress;
@@ -53,13 +55,14 @@ pub mod shared;
 mod short_name;
 pub mod target;
 pub mod terrain;
+pub mod timer;
 pub mod trade;
 pub mod zoom;
 
 pub use banner::{Banner, Census, Shift};
 pub use boost::Boost;
 pub use bucket::Bucket;
-pub use change::{CallAnswer, Change, Changed, Edit, FieldPart, OtherPart};
+pub use change::{CallAnswer, Change, Changed, Edit, FieldPart, Handover, OtherPart};
 pub use channel::{ChannelAddress, ChannelHolder, ChannelId, ChannelName};
 pub use command::{Command, CommandKind, Deed, Verb};
 pub use document::{CollectionName, Document, Holder};
@@ -82,5 +85,6 @@ pub use rules::{BuildingId, CharacterId, CropId, RuleBook, World};
 pub use shared::{DocumentKey, KeyHash, SharedId};
 pub use target::{PlayerPage, Target};
 pub use terrain::{Landscape, Terrain, TerrainMap, WorldSeed};
+pub use timer::{Timer, TimerEdit, TimerName};
 pub use trade::{Bargain, Goods, Offer, Trade, TradeId, TradeState};
 pub use zoom::{Block, Zoom};

@@ -430,6 +430,25 @@ pub enum Rejection {
         /// The payee.
         player: PlayerName,
     },
+    /// The player would have more timers than a player may.
+    #[error("a player has at most {} timers", crate::timer::MAX_TIMERS)]
+    TooManyTimers,
+    /// A timer is locked by a change that waits for its other part.
+    #[error("another change of this timer is under way: try again")]
+    TimerBusy,
+    /// The player has no timer of this name.
+    #[error("there is no such timer")]
+    NoSuchTimer,
+    /// The world does not let calls and timers change a field's owner.
+    #[error("calls and timers may not give or release land: see `may_give_land` in the world file's [calls]")]
+    HandoverForbidden,
+    /// The world has switched the verb off.
+    #[error("this world does not have that command")]
+    VerbDisabled,
+    /// Like [`Rejection::Retry`], for an attempt that has met a lock, so that none of its conditions is known to have failed.
+    #[doc(hidden)]
+    #[error("another change was under way")]
+    RetryAfterLock,
 }
 
 impl Rejection {
@@ -441,20 +460,21 @@ impl Rejection {
                 | Self::BeingTraded { .. }
                 | Self::TooLate { .. }
                 | Self::Unreached
+                | Self::TimerBusy
                 | Self::TooManyErrands { .. }
         )
     }
 
     /// Whether a change has lost a race: it has met a newer version, a new owner of a free field, or a lock.
     pub fn is_conflict(&self) -> bool {
-        matches!(
-            self,
-            Self::StaleVersion { .. }
-                | Self::StaleField { .. }
-                | Self::AlreadyOwned { .. }
-                | Self::Busy { .. }
-                | Self::BeingTraded { .. }
-        )
+        self.is_lock()
+            || matches!(self, Self::StaleVersion { .. } | Self::StaleField { .. } | Self::AlreadyOwned { .. })
+    }
+
+    /// Whether a change has met a lock.
+    #[doc(hidden)]
+    pub fn is_lock(&self) -> bool {
+        matches!(self, Self::Busy { .. } | Self::BeingTraded { .. } | Self::TimerBusy)
     }
 
     /// The stable word that scripts see as `reason`.
@@ -535,6 +555,11 @@ impl Rejection {
             Self::NotAnInteger { .. } => ("not_an_integer", 6, None),
             Self::OutOfRange { .. } => ("out_of_range", 6, None),
             Self::WalletFull { .. } => ("wallet_full", 6, None),
+            Self::TooManyTimers => ("too_many_timers", 7, None),
+            Self::TimerBusy | Self::RetryAfterLock => ("busy", 7, None),
+            Self::NoSuchTimer => ("no_such_timer", 7, None),
+            Self::HandoverForbidden => ("handover_forbidden", 7, None),
+            Self::VerbDisabled => ("verb_disabled", 7, None),
         }
     }
 }

@@ -1,6 +1,8 @@
 //! Where a request goes, and which pages must be in memory there. Every command, action and record query declares its [`Target`].
 
-use crate::{Bucket, ChannelAddress, ChunkId, CollectionName, Holder, OtherPart, PlayerName, SharedId, WorldSeed};
+use crate::{
+    Bucket, Change, ChannelAddress, ChunkId, CollectionName, Holder, OtherPart, PlayerName, SharedId, WorldSeed,
+};
 
 /// The state that a request works on. It determines the request's bucket, and the pages to load before it is applied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,8 +30,18 @@ pub enum PlayerPage {
     Activity,
     /// The player's documents.
     Documents,
+    /// The player's timers.
+    Timers,
     /// Every row that has the player as its key, and all channels on the player. A deletion needs these.
     All,
+}
+
+impl PlayerPage {
+    /// The pages for the player's part of `change`.
+    pub fn of_change(change: &Change) -> &'static [Self] {
+        use PlayerPage::{Activity, Documents, Timers};
+        if change.timers.is_empty() { &[Activity, Documents] } else { &[Activity, Documents, Timers] }
+    }
 }
 
 impl<'a> Target<'a> {

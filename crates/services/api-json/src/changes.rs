@@ -1,12 +1,12 @@
 //! Changes as services and game servers write them, and their answers.
 
 use crate::documents::JsonValue;
-use crate::{Receipt, schemas};
+use crate::{Receipt, TimerEdit, schemas};
 use serde::{Deserialize, Deserializer, Serialize};
 use std::collections::BTreeMap;
 use ts_rs::TS;
 use utoipa::ToSchema;
-use world::{Acorns, Boost, CollectionName, Edit, FieldPart, Json};
+use world::{Acorns, Boost, CollectionName, Edit, FieldPart, Handover, Json};
 
 /// The edits of one holder's documents, by collection.
 pub type Edits = BTreeMap<String, DocumentEdit>;
@@ -27,6 +27,8 @@ pub struct Change {
     pub shared: Option<SharedEdit>,
     /// The part about another player.
     pub other: Option<OtherEdit>,
+    /// The player's timers, by name.
+    pub timers: BTreeMap<String, TimerEdit>,
 }
 
 /// A condition on a document, a write of it, or both.
@@ -98,6 +100,12 @@ pub enum MalformedChange {
     Name(#[from] world::name::NameError),
     #[error("a change has at most one of `field`, `shared` and `other`")]
     Parts,
+    #[error(transparent)]
+    Timer(#[from] world::timer::NotATimerName),
+    #[error("the timer '{0}' needs exactly one of `in_ms`, `at_ms` and `cancel`")]
+    Schedule(world::TimerName),
+    #[error("a field gets at most one of `give_to` and `release`")]
+    Handover,
 }
 
 /// The part of a change that concerns a field.
@@ -117,6 +125,10 @@ pub struct FieldEdit {
     version: Option<u32>,
     #[serde(default)]
     boost: CropBoost,
+    /// The exact name of the player who gets the field, with its crop and its buildings.
+    give_to: Option<String>,
+    /// Frees the field, with all that is on it.
+    release: Option<bool>,
     /// The field's documents, by collection.
     #[serde(default)]
     documents: BTreeMap<String, DocumentEdit>,
@@ -130,12 +142,15 @@ fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<JsonValu
 impl TryFrom<Change> for world::Change {
     type Error = MalformedChange;
 
-    fn try_from(Change { charge, grant, documents, field, shared, other }: Change) -> Result<Self, MalformedChange> {
+    fn try_from(
+        Change { charge, grant, documents, field, shared, other, timers }: Change,
+    ) -> Result<Self, MalformedChange> {
         let mut change = Self::default();
         change.charge = Acorns(charge);
         change.grant = Acorns(grant);
         change.documents = edits(documents)?;
         change.field = field.map(FieldEdit::into_part).transpose()?;
+        change.timers = timers.into_iter().map(|(name, edit)| edit.into_edit(&name)).collect::<Result<_, _>>()?;
 
         match (&change.field, shared, other) {
             (_, None, None) => Ok(change),
@@ -155,6 +170,12 @@ impl FieldEdit {
         part.free = self.free.unwrap_or(false);
         part.version = self.version;
         part.boost = Boost { ripening: self.boost.ripening, harvest: self.boost.harvest };
+        part.handover = match (self.give_to, self.release.unwrap_or(false)) {
+            (None, false) => None,
+            (None, true) => Some(Handover::Release),
+            (Some(name), false) => Some(Handover::GiveTo(name.parse()?)),
+            (Some(_), true) => return Err(MalformedChange::Handover),
+        };
         Ok(part)
     }
 }

@@ -129,6 +129,38 @@ impl From<&DocumentPage> for DocumentList {
     }
 }
 
+/// A player's document in a list.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
+pub struct PlayerDocument {
+    collection: String,
+    player: String,
+    #[serde(flatten)]
+    document: Document,
+}
+
+impl PlayerDocument {
+    /// The document of `player`.
+    pub fn new(player: world::PlayerName, document: &world::Document) -> Self {
+        Self { collection: document.collection.into(), player: player.to_string(), document: document.into() }
+    }
+}
+
+/// A page of a collection on players.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
+pub struct PlayerDocumentList {
+    /// In no meaningful order. Any page may be short, or empty.
+    documents: Vec<PlayerDocument>,
+    /// The `after` of the next page; `null` on the last one.
+    next: Option<String>,
+}
+
+impl From<&client::PlayerList> for PlayerDocumentList {
+    fn from(page: &client::PlayerList) -> Self {
+        let documents = page.players.iter().filter_map(|(player, it)| Some(PlayerDocument::new(*player, it.as_ref()?)));
+        Self { documents: documents.collect(), next: page.next.as_ref().map(ToString::to_string) }
+    }
+}
+
 /// A document in an export.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
 pub struct ExportedDocument {

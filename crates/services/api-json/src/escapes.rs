@@ -13,7 +13,7 @@ pub fn fit(value: &mut Json, max_bytes: usize) {
     }
 }
 
-/// Applies [`fit`] to each document, with the limit of its collection.
+/// Applies [`fit`] to each document, with the limit of its collection, and to the arguments of timers.
 pub fn fit_documents(change: &mut Change, rules: &RuleBook) {
     let on_field = change.field.iter_mut().flat_map(|part| &mut part.documents);
     let on_other = change.other.iter_mut().flat_map(|part| &mut part.documents);
@@ -23,6 +23,9 @@ pub fn fit_documents(change: &mut Change, rules: &RuleBook) {
         {
             fit(value, collection.max_bytes as usize);
         }
+    }
+    for (_, arguments) in change.timers.iter_mut().filter_map(|edit| edit.set.as_mut()) {
+        fit(arguments, world::timer::MAX_ARGUMENT_BYTES);
     }
 }
 

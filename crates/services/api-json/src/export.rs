@@ -30,6 +30,9 @@ pub struct PlayerExport {
     /// The lines in the channels on the player, with the same exception.
     #[ts(as = "Option<Vec<QuotedLine>>", optional)]
     lines: Vec<QuotedLine>,
+    /// The player's timers. A player's own export lacks them.
+    #[ts(as = "Option<Vec<crate::Timer>>", optional)]
+    timers: Vec<crate::Timer>,
     /// What operators and services have done to the player, the latest first.
     actions: Vec<PlayerAction>,
     /// The events that name the player, the latest first; at most 10,000.
@@ -141,6 +144,7 @@ impl PlayerExport {
             progress: Progress::new(&export.progress, rules),
             documents: export.documents.iter().map(ExportedDocument::from).collect(),
             lines: export.lines.iter().map(QuotedLine::from).collect(),
+            timers: export.timers.iter().map(crate::Timer::from).collect(),
             actions: export.actions.iter().map(action).collect(),
             events: history.events.iter().map(|event| Event::new(event, rules)).collect(),
             cheers: history.events.iter().filter_map(cheer).collect(),

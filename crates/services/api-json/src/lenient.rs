@@ -5,7 +5,7 @@
 //! | a byte order mark | .NET | nothing |
 //! | a member that is `null` | Go, C#, Python | left out, except a document's `value` |
 //! | `[]` | PHP | `{}`, where an object belongs |
-//! | `5.0` | Godot, Python | `5` |
+//! | `5.0`, `-2.0`, `-0.0` | Godot, Python | `5`, `-2`, `0` |
 
 use serde::de::value::{MapDeserializer, SeqDeserializer};
 use serde::de::{self, DeserializeOwned, Expected, IntoDeserializer, MapAccess, Unexpected, Visitor};
@@ -83,8 +83,9 @@ pub fn parse<T: DeserializeOwned>(text: &[u8]) -> Result<T, Error> {
 }
 
 /// The integer that `number` stands for.
-pub(crate) fn whole(number: f64) -> Option<u64> {
-    (number < FIRST_INEXACT).then(|| number.to_string().parse().ok())?
+pub(crate) fn whole<T: TryFrom<i64>>(number: f64) -> Option<T> {
+    let integer: i64 = (number.abs() < FIRST_INEXACT).then(|| number.to_string().parse().ok())??;
+    integer.try_into().ok()
 }
 
 /// A value whose syntax is checked.
@@ -121,7 +122,8 @@ impl<'de> Deserializer<'de> for Lenient<'_, 'de> {
 
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
         let visited = match self.raw.get().parse().ok().and_then(whole) {
-            Some(number) => visitor.visit_u64(number),
+            Some(number) if number < 0 => visitor.visit_i64(number),
+            Some(number) => visitor.visit_u64(i64::unsigned_abs(number)),
             None => self.raw.deserialize_any(visitor),
         };
         visited.map_err(|error| self.locate(error))
@@ -216,6 +218,23 @@ mod tests {
         }
         assert_eq!(change("[]"), world::Change::default());
         assert_eq!(parse::<Goods>(br#"{"fields":[[1.0,2.0]]}"#).unwrap(), parse(br#"{"fields":[[1,2]]}"#).unwrap());
+    }
+
+    #[test]
+    fn whole_floats_of_either_sign_are_integers() {
+        let add = |amounts| change(&format!(r#"{{"charge":-0.0,"documents":{{"bag":{{"add":{amounts}}}}}}}"#));
+        assert_eq!(add(r#"{"a":-2.0,"b":-0.0,"c":-1e3}"#), add(r#"{"a":-2,"b":0,"c":-1000}"#));
+    }
+
+    #[test]
+    fn a_timer_needs_exactly_one_schedule() {
+        let timer = |edit| {
+            let parsed = parse::<Change>(format!(r#"{{"timers":{{"build":{edit}}}}}"#).as_bytes()).unwrap();
+            world::Change::try_from(parsed).map(|change| change.timers[0].set.is_some()).ok()
+        };
+        assert_eq!(timer(r#"{"in_ms":5.0,"at_ms":null,"cancel":false}"#), Some(true));
+        assert_eq!(timer(r#"{"cancel":true}"#), Some(false));
+        assert_eq!([timer("{}"), timer(r#"{"in_ms":1,"at_ms":1}"#), timer(r#"{"in_ms":1,"cancel":true}"#)], [None; 3]);
     }
 
     #[test]

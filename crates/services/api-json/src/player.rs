@@ -115,3 +115,24 @@ impl EstateAnswer {
         Self { outcome: "ok", chunks, next, receipts: read.receipts.iter().map(Receipt::from).collect() }
     }
 }
+
+/// A page of the list of all players.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
+pub struct PlayerList {
+    /// In no meaningful order. Any page may be short, or empty.
+    players: Vec<ListedPlayer>,
+    /// The `after` of the next page; `null` on the last one.
+    next: Option<String>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
+struct ListedPlayer {
+    name: String,
+}
+
+impl From<&client::PlayerList> for PlayerList {
+    fn from(page: &client::PlayerList) -> Self {
+        let players = page.players.iter().map(|(name, _)| ListedPlayer { name: name.to_string() });
+        Self { players: players.collect(), next: page.next.as_ref().map(ToString::to_string) }
+    }
+}

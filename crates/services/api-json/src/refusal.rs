@@ -30,6 +30,9 @@ pub struct Rejected {
     /// The collection of the document concerned.
     #[serde(skip_serializing_if = "Option::is_none")]
     collection: Option<String>,
+    /// With `out_of_range` and `not_an_integer`: the member that does not allow its addition, if it still does not.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    counter: Option<String>,
     /// The crop that is already growing there.
     #[serde(skip_serializing_if = "Option::is_none")]
     crop: Option<String>,
@@ -219,6 +222,15 @@ impl Refusal {
         self
     }
 
+    /// Names the counter for which a change was rejected.
+    #[must_use]
+    pub fn with_counter(mut self, counter: Option<&str>) -> Self {
+        if let Self::Rejected(rejected) = &mut self {
+            rejected.counter = counter.map(str::to_owned);
+        }
+        self
+    }
+
     /// A read met no rank of its SLA, because of `cause`.
     pub fn sla_unmet(cause: &Error) -> Self {
         let missing: &[NodeId] = if let Error::Unavailable { missing, .. } = cause { missing } else { &[] };
@@ -328,6 +340,7 @@ impl Rejected {
             | Rejection::NotAnInteger { collection }
             | Rejection::OutOfRange { collection }
             | Rejection::Busy { collection } => self.of_collection(collection),
+            Rejection::TooManyTimers => Self { limit: world::timer::MAX_TIMERS.try_into().ok(), ..self },
             Rejection::StaleField { version, .. } => Self { version: Some(version.into()), ..self },
             Rejection::GrantTooHigh { max } => Self { max: Some(max.0), ..self },
             _ => self,

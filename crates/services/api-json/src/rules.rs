@@ -4,6 +4,7 @@ use crate::channels::ChannelEntry;
 use crate::documents::Collection;
 use crate::history::DeclaredRanking;
 use crate::mechanics::{Affinity, Aura, Camps, FirstOrderTemplate, Helping, Levels, OrderTemplate, Theme};
+use crate::panel::{PanelButton, PanelFact};
 use serde::Serialize;
 use ts_rs::TS;
 use utoipa::ToSchema;
@@ -78,6 +79,18 @@ pub struct Rules {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     boosts: Option<Boosts>,
+    /// The commands that this world does not have.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    disabled_verbs: Option<Vec<String>>,
+    /// The buttons that the world adds to a field's panel.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    buttons: Option<Vec<PanelButton>>,
+    /// The members of documents that the panel shows.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    facts: Option<Vec<PanelFact>>,
 }
 
 /// The most that changes add to one crop, in percent.
@@ -114,6 +127,10 @@ pub struct Entry {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     retired: Option<bool>,
+    /// The file of its picture, which gateways serve under `/pictures/`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    picture: Option<String>,
 }
 
 /// A crop.
@@ -137,6 +154,10 @@ pub struct CropEntry {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     retired: Option<bool>,
+    /// The file of its picture, which gateways serve under `/pictures/`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    picture: Option<String>,
 }
 
 /// What a character or a building does for its field, in percent.
@@ -162,6 +183,8 @@ impl Rules {
     pub fn new(rules: &RuleBook) -> Self {
         let mechanics = &rules.mechanics;
         let retired = |kind, id| mechanics.is_retired(kind, id).then_some(true);
+        let (page, disabled) = (&mechanics.logic.page, &mechanics.logic.disabled_verbs);
+        let picture = |kind, id| page.picture(kind, id).map(str::to_owned);
         let characters = (0..=u8::MAX).zip(&rules.characters).map(|(id, entry)| Entry {
             name: entry.name.clone(),
             glyph: entry.glyph,
@@ -172,6 +195,7 @@ impl Rules {
             around: None,
             level: None,
             retired: retired(EntryKind::Character, id),
+            picture: picture(EntryKind::Character, id),
         });
         let buildings = (0..=u8::MAX).zip(&rules.buildings).map(|(id, entry)| Entry {
             name: entry.name.clone(),
@@ -183,6 +207,7 @@ impl Rules {
             around: mechanics.auras.get(&BuildingId(id)).map(Aura::from),
             level: mechanics.required_levels.get(&BuildingId(id)).copied(),
             retired: retired(EntryKind::Building, id),
+            picture: picture(EntryKind::Building, id),
         });
         let crops = (0..=u8::MAX).zip(&rules.crops).map(|(id, crop)| CropEntry {
             name: crop.name.clone(),
@@ -194,6 +219,7 @@ impl Rules {
             grows_on: crop.grows_on.iter().map(world::Terrain::word).collect(),
             needs: mechanics.required_buildings.get(&CropId(id)).map(|building| building_name(rules, *building)),
             retired: retired(EntryKind::Crop, id),
+            picture: picture(EntryKind::Crop, id),
         });
         let (collections, guards) = (&mechanics.logic.collections, &mechanics.logic.guards);
         let (channels, rankings) = (&mechanics.logic.channels, &mechanics.logic.rankings);
@@ -222,6 +248,9 @@ impl Rules {
             rankings: (!rankings.is_empty()).then(|| rankings.iter().map(DeclaredRanking::from).collect()),
             boosts: (!boost.is_empty()).then_some(Boosts { max_ripening: boost.ripening, max_harvest: boost.harvest }),
             guards: (!guards.is_empty()).then(|| guards.iter().map(|guard| guard.verb.clone()).collect()),
+            disabled_verbs: (!disabled.is_empty()).then(|| disabled.clone()),
+            buttons: (!page.buttons.is_empty()).then(|| page.buttons.iter().map(PanelButton::from).collect()),
+            facts: (!page.facts.is_empty()).then(|| page.facts.iter().map(PanelFact::from).collect()),
         }
     }
 }

@@ -52,8 +52,8 @@ pub struct Warning {
     /// `service_down`, `service_stalled`, `webhook_failing`, `rotation_unfinished`, `stale_keys`, `clock_off`, `replicas_differ`,
     /// `hot_spot`, `partition`, `gateway_down`, `gateway_not_serving`, `gateway_seeds_stale`, `game_server_failing`, `retention_delayed`,
     /// `settings_differ`, `zone_risk`, `remote_copy_missing`, `label_suspect`, `memory_high`, `memory_full`, `heavy_callers`,
-    /// `settings_refused`, `settings_pending`, `settings_unusable`, `settings_overridden`, `disk_stalled`, `disk_full`, `gateway_cut_off`
-    /// or `unknown`. Later versions may add more.
+    /// `settings_refused`, `settings_pending`, `settings_unusable`, `settings_overridden`, `disk_stalled`, `disk_full`, `gateway_cut_off`,
+    /// `timers_overdue`, `timers_held` or `unknown`. Later versions may add more.
     kind: &'static str,
     /// The service, webhook, key, node, shard, place or setting.
     about: String,

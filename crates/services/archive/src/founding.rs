@@ -41,6 +41,7 @@ impl NewCluster {
         // Sessions of the old cluster wait until a replica has applied their slots.
         let highest = world.shards().map(|(_, slot, _)| slot.0).max().unwrap_or(0);
         let slot = Slot((highest + SKIPPED_SLOTS).max(now.0 * SLOTS_PER_MS));
+        let has_timers = world.has_timers();
         for info in map.shards() {
             let quorum =
                 QuorumSystem::majority(info.voters.iter().copied()).map_err(|error| inconsistent(info.shard, error))?;
@@ -55,6 +56,10 @@ impl NewCluster {
             // Clients remember the versions and numbers of what came after the restore point.
             if let Some(game) = shard.state.game_mut() {
                 game.land_mut().skip_lost_numbers(now, audit.highest_version);
+                // A copy must not call the production server.
+                if has_timers {
+                    game.land_mut().hold_timers();
+                }
             }
             if shard.state.holds(HOME) {
                 let directory = shard.state.directory_mut();
@@ -100,6 +105,11 @@ impl Replay {
     /// The latest rules that any shard has.
     pub fn rules(&self) -> Option<&RuleBook> {
         self.lands().into_iter().map(land::Land::rules).max_by_key(|rules| rules.version)
+    }
+
+    /// Whether any player has a timer, or is about to. A new cluster then holds all timers.
+    pub fn has_timers(&self) -> bool {
+        self.lands().iter().any(|land| land.has_timers())
     }
 
     /// The homes that operators have chosen. A new cluster drops them, because it may have other regions.

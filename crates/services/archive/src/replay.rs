@@ -231,7 +231,7 @@ impl Replay {
         for land in self.lands() {
             for errand in land.parts().activities.errands_after(None) {
                 rows.extend(land.rows_for_errand(&errand));
-                rows.push(LazyPage::Documents(errand.id.player));
+                rows.extend([LazyPage::Documents(errand.id.player), land.timers().row_of(&errand.id.player)]);
             }
         }
         rows

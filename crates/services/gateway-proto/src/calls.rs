@@ -59,6 +59,14 @@ pub struct Ended {
     pub result: Result<(Outcome, Vec<Receipt>), Failure>,
     /// What the game server tells the player.
     pub message: Option<String>,
+    /// The change that this gateway has submitted, if it was rejected.
+    pub rejected: Option<Change>,
+}
+
+impl Ended {
+    fn without_answer(result: Result<(Outcome, Vec<Receipt>), Failure>) -> Self {
+        Self { result, message: None, rejected: None }
+    }
 }
 
 /// Makes the call, which takes effect once for its key.
@@ -69,7 +77,7 @@ pub async fn make<E>(process: &dyn Process, caller: &dyn Caller<E>, call: Call<'
     let (claimed, mut answered) = join(caller.claim_key(), caller.ask(attempt.message_id())).await;
     claimed?;
 
-    let mut began = attempt.call_began;
+    let (mut began, mut conflicted) = (attempt.call_began, None);
     loop {
         let (answer, message) = match answered {
             Ok(answered) => answered,
@@ -79,9 +87,19 @@ pub async fn make<E>(process: &dyn Process, caller: &dyn Caller<E>, call: Call<'
         if let Some((Some(result), _)) = answer.content() {
             caller.charge_result(result)?;
         }
-        let result = attempt.submit(answer).await;
-        if !matches!(result, Ok((Outcome::Rejected(Rejection::Retry), _))) {
-            return Ok(Ended { result, message });
+        let change = answer.content().map(|(_, change)| change.clone()).unwrap_or_default();
+        if let Some(ended) = attempt.check_recipient(&change).await {
+            return Ok(ended);
+        }
+
+        let is_repeat = conflicted.as_ref().is_some_and(|before| change.has_conditions_of(before));
+        match attempt.submit(answer, is_repeat).await {
+            Ok((Outcome::Rejected(Rejection::Retry), _)) => conflicted = Some(change),
+            Ok((Outcome::Rejected(Rejection::RetryAfterLock), _)) => {}
+            result => {
+                let rejected = matches!(result, Ok((Outcome::Rejected(_), _))).then_some(change);
+                return Ok(Ended { result, message, rejected });
+            }
         }
 
         attempt.number += 1;
@@ -112,7 +130,16 @@ impl<E> Attempt<'_, E> {
         self.call.given.map_or_else(|| random() << 64 | random(), of_key)
     }
 
-    async fn submit(&self, mut answer: CallAnswer) -> Result<(Outcome, Vec<Receipt>), Failure> {
+    /// Ends the call, without recording that, unless the recipient of the change's field is known to exist.
+    async fn check_recipient(&mut self, change: &Change) -> Option<Ended> {
+        let unknown = self.process.cluster().unknown_recipient(change).await.transpose()?;
+        let result = unknown.map(|player| (Outcome::Rejected(Rejection::NoSuchPlayer { player }), Vec::new()));
+        // An earlier request with the key may have had another answer, which has taken effect.
+        Some(self.recall().await.unwrap_or(Ended::without_answer(result)))
+    }
+
+    /// An answer `is_repeat` if the same conditions have failed in an earlier attempt.
+    async fn submit(&self, mut answer: CallAnswer, is_repeat: bool) -> Result<(Outcome, Vec<Receipt>), Failure> {
         // A call that changes nothing has no events to name it.
         if let CallAnswer::Done(_, change) = &mut answer
             && *change != Change::default()
@@ -122,7 +149,10 @@ impl<E> Attempt<'_, E> {
         }
 
         let answer = match answer {
-            CallAnswer::Done(result, change) if self.may_retry() => CallAnswer::Attempt(result, change),
+            CallAnswer::Done(result, change) if self.may_retry() => {
+                let is_marked = is_repeat && self.process.level() >= FeatureLevel::SEVENTH;
+                (if is_marked { CallAnswer::Repeat } else { CallAnswer::Attempt })(result, change)
+            }
             last => last,
         };
         let numbered = self.call.given.map(|given| (RequestNo(self.number.into()), given));
@@ -138,10 +168,10 @@ impl<E> Attempt<'_, E> {
     async fn recall(&mut self) -> Option<Ended> {
         self.call.given?;
         loop {
-            match self.submit(CallAnswer::Missing).await {
-                Ok((Outcome::Rejected(Rejection::Retry), _)) => self.number += 1,
+            match self.submit(CallAnswer::Missing, false).await {
+                Ok((Outcome::Rejected(Rejection::Retry | Rejection::RetryAfterLock), _)) => self.number += 1,
                 Err(Failure::Invalid { .. }) => return None,
-                result => return Some(Ended { result, message: None }),
+                result => return Some(Ended::without_answer(result)),
             }
         }
     }

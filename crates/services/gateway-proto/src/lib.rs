@@ -15,6 +15,7 @@
 //! | [`logins`] | entering by an external identity |
 //! | [`cleanup`] | the job that finishes deletions and removals of logins |
 //! | [`calls`] | the chain of a call's attempts |
+//! | [`timers`] | one attempt at a due timer |
 
 pub mod calls;
 pub mod cleanup;
@@ -25,6 +26,7 @@ mod local_names;
 pub mod logins;
 pub mod registration;
 pub mod standing;
+pub mod timers;
 
 use client_proto::{Applied, Cluster, Failure};
 use futures_util::future::BoxFuture;

@@ -68,6 +68,10 @@ fn main() {
     declarations.visit::<ApiRequest>();
     declarations.visit::<ApiResponse>();
     declarations.visit::<api_json::DocumentList>();
+    declarations.visit::<api_json::PlayerDocumentList>();
+    declarations.visit::<api_json::PlayerList>();
+    declarations.visit::<api_json::TimerList>();
+    declarations.visit::<api_json::TimerDue>();
     declarations.visit::<api_json::DocumentAnswer>();
     declarations.visit::<api_json::ChangeAnswer>();
     declarations.visit::<api_json::ChunksAnswer>();

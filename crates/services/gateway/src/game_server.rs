@@ -1,5 +1,6 @@
 //! Posts signed requests to a studio's game server. They are bounded in time, size and number.
 
+use crate::cluster::Cluster;
 use crate::cluster::game_server_health::GameServerHealth;
 use crate::meters::Meters;
 use api_json::lenient;
@@ -31,6 +32,31 @@ const CLIENT_TIMEOUT: Duration = Duration::from_secs(15);
 pub enum RequestKind {
     Call,
     Guard,
+    Timer,
+}
+
+/// What a question is about, for its queue and for the log.
+#[derive(Clone, Copy, Debug)]
+pub struct Topic<'a> {
+    pub kind: RequestKind,
+    /// The name of the call or the timer, or the guarded verb.
+    pub name: &'a str,
+    pub player: PlayerName,
+}
+
+/// Tells the game server when and where a call or a timer happens.
+#[derive(Debug, Serialize)]
+pub struct Origin {
+    /// The world's time.
+    time_ms: u64,
+    /// The cluster's id, which differs in a restored copy that has keys of its own.
+    cluster: String,
+}
+
+impl Origin {
+    pub fn new(cluster: &Cluster, time: Millis) -> Self {
+        Self { time_ms: time.0, cluster: cluster.id.to_string() }
+    }
 }
 
 /// Why there is no valid answer.
@@ -64,7 +90,7 @@ pub struct GameServer {
     settings: watch::Receiver<ReloadableSettings>,
     meters: Meters,
     http: LazyClient,
-    in_flight: [FairQueue; 2],
+    in_flight: [FairQueue; 3],
     warnings: RateLimit,
     health: Arc<GameServerHealth>,
 }
@@ -76,11 +102,10 @@ impl GameServer {
         Self { settings, meters, http: LazyClient::default(), in_flight, warnings, health }
     }
 
-    /// Posts a `question` about `player` under the id `id`, and passes the answer to `check`.
+    /// Posts a `question` under the id `id`, and passes the answer to `check`.
     pub async fn ask<A: DeserializeOwned, T>(
         &self,
-        kind: RequestKind,
-        player: PlayerName,
+        Topic { kind, name, player }: Topic<'_>,
         id: u128,
         question: &impl Serialize,
         check: impl FnOnce(A) -> Result<T, String>,
@@ -93,8 +118,8 @@ impl GameServer {
         });
 
         match (kind, answer.as_ref().err()) {
-            // Any player can name a call that does not exist.
-            (RequestKind::Call, Some(Failure::NotFound | Failure::NotConfigured)) => {}
+            // Any player can name a call that does not exist. Timers that fail are reported once they are overdue.
+            (RequestKind::Call, Some(Failure::NotFound | Failure::NotConfigured)) | (RequestKind::Timer, _) => {}
             (RequestKind::Call, failure) => self.health.calls.record(failure.map(Failure::summary)),
             (RequestKind::Guard, failure) => self.health.guards.record(failure.map(Failure::summary)),
         }
@@ -103,10 +128,15 @@ impl GameServer {
         if let Err(failure) = &answer {
             self.meters.game_server_failures.increment(1);
             if self.warnings.take(1).is_ok() {
-                tracing::warn!(?failure, proxy = self.proxy(), "a call or a guard has no valid answer");
+                tracing::warn!(?kind, name, %player, ?failure, proxy = self.proxy(), "a call, a timer or a guard has no valid answer");
             }
         }
         answer
+    }
+
+    /// How many players wait for the answer to a call.
+    pub fn callers(&self) -> usize {
+        self.in_flight[RequestKind::Call as usize].players()
     }
 
     /// Only the log shows this address.

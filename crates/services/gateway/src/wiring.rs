@@ -23,6 +23,7 @@ use crate::routes::socket::{SocketState, TokenChecks, Tunnel};
 use crate::routes::{Dispatcher, Routes};
 use crate::server::timing::SlowLog;
 use crate::submission::http_commands::HttpCommands;
+use crate::submission::timers;
 use live_views::{Hub, Inboxes, SceneShares};
 use oidc::RelyingParty;
 use shares::{MAX_FOLLOWED_DOCUMENTS, Pool, Resource};
@@ -74,6 +75,7 @@ pub fn wire(settings: &Settings, node: LocalNode, controls: &Controls, has_tls: 
     tokio::spawn(oidc.clone().review_providers(live.clone()));
 
     let game_server = Arc::new(GameServer::new(live.clone(), meters.clone(), tap.game_server));
+    tokio::spawn(timers::run(cluster.clone(), game_server.clone(), tap.scarcity.clone(), tap.alarms));
     let commands = Arc::new(HttpCommands {
         cluster: cluster.clone(),
         auth: auth.clone(),

@@ -189,11 +189,15 @@ fn act(gate: &Gate, connection: &Verified, call: &mut ActionCall, now: Millis) -
         }
         _ if let Some(permission) = action.permission() => {
             token.require(permission).and_then(|()| check_amounts(token, action))?;
+            if action.takes_land() {
+                token.require(Permission::Take)?;
+            }
         }
         (subject, ..) => match action {
             Action::Access(AccessChange::RevokeToken(_) | AccessChange::RevokeExpiring { .. }) => {
                 operator_only(subject, "revoke a single token")?;
             }
+            Action::FireTimer(..) | Action::ReleaseTimers(_) => operator_only(subject, "answer or release timers")?,
             _ => operator_only(subject, "change the records of accounts")?,
         },
     }

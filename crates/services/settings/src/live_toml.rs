@@ -69,6 +69,7 @@ struct LiveHttp {
     overload_lag_ms: Option<u32>,
     slow_request_ms: Option<u32>,
     operators_only: Option<bool>,
+    pictures: Option<PathBuf>,
 }
 
 /// A network such as `10.0.0.0/8`, or a single address.
@@ -260,6 +261,7 @@ impl ServingConfig {
                 operators_only: live.operators_only.unwrap_or(http_admin.is_some()),
                 overload_lag: unless_zero(live.overload_lag_ms.unwrap_or(DEFAULT_OVERLOAD_LAG_MS)),
                 slow_request: unless_zero(live.slow_request_ms.unwrap_or(DEFAULT_SLOW_REQUEST_MS)),
+                pictures: live.pictures.map(|pictures| directory.join(pictures)),
                 accounts,
                 game_server,
             },

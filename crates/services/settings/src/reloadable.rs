@@ -35,9 +35,11 @@ pub struct ReloadableSettings {
     pub overload_lag: Option<Duration>,
     /// A request that takes this long is logged; `None` logs none.
     pub slow_request: Option<Duration>,
+    /// The directory of the world's pictures.
+    pub pictures: Option<PathBuf>,
     /// How players enter.
     pub accounts: AccountSettings,
-    /// Where calls and guards go.
+    /// Where calls, timers and guards go.
     pub game_server: Option<GameServerSettings>,
 }
 

@@ -145,7 +145,8 @@ fn lines() -> BTreeSet<String> {
     // The tracer finds all variants of a nested enum only if that enum is also traced on its own.
     trace! {
         wire::Level, world::Terrain, world::Deed, world::EntryKind, world::trade::Odd, world::TradeState,
-        logic::HolderKind, logic::Access, logic::Verdict, world::Holder, document::Reader, document::Selection, world::CallAnswer,
+        logic::HolderKind, logic::Access, logic::Verdict, world::Holder, document::Reader, document::Selection,
+        world::Handover, world::timer::Schedule, world::rules::page::FieldOwner, world::timer::TimerAnswer, world::CallAnswer,
         world::ChannelHolder, world::channel::ChannelKind, world::rules::channels::ChannelAccess, world::Bargain, world::Rejection, world::Outcome, world::Command, intershard::Site, intershard::Chore,
         paxos::quorum::QuorumSpec, paxos::Value, paxos::Message, wire::peer::PeerMessage, wire::Change,
         wire::peer::ShardChange, wire::Query, wire::Reply, wire::Refusal, wire::UpgradeOrder,

@@ -11,7 +11,7 @@
 //! | `subscribers` | clients' subscriptions |
 //! | `cheers`, `sla_reads` | cheers and the nodes' outboxes; reads under SLAs |
 //! | `actions` | keyed commands, bans, and the nodes' copies of the access list |
-//! | `changes`, `channels` | the workloads of a studio's own game, and of channels |
+//! | `changes`, `timers`, `channels` | the workloads of a studio's own game, and of channels |
 //! | `commons` | the workload in a world with orders, camps, helping and lapses |
 //! | `audits` | the auditors' requests and findings |
 //! | `tool_calls`, `backups` | the tools' requests; archivers, and the check of their restore points |
@@ -52,6 +52,7 @@ mod recovery;
 mod rollbacks;
 mod sla_reads;
 mod subscribers;
+mod timers;
 mod tool_calls;
 mod upgrades;
 mod watchers;

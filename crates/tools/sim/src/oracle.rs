@@ -11,6 +11,7 @@
 //! | `balances` | each player's acorns |
 //! | `actions` | each key is executed once, and answered with that outcome |
 //! | `changes` | changes are atomic, isolated, and take effect once |
+//! | `timers` | timers take effect once, on time; a given field has one owner |
 //! | `lines` | each post is one line, in one order for all |
 //! | `cheers` | no cheer is counted twice or lost |
 //! | `commons` | camps, helpers' rewards, orders and lapses |
@@ -37,6 +38,7 @@ mod replay;
 mod restore_points;
 mod slas;
 mod subscriptions;
+mod timers;
 mod trades;
 mod views;
 
@@ -63,6 +65,8 @@ use shard::state::State;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use subscriptions::SubscriptionLog;
+pub use timers::TimerChange;
+use timers::TimerLog;
 use trades::TradeLog;
 use views::ObservedView;
 pub use views::ViewKind;
@@ -188,6 +192,7 @@ pub struct Oracle {
     cheers: CheerLog,
     actions: ActionLog,
     changes: ChangeLog,
+    timers: TimerLog,
     lines: lines::LineLog,
     commons: CommonsModel,
     /// After the loss of a majority: the owners that some survivor had applied.
@@ -231,6 +236,7 @@ impl Oracle {
             cheers: CheerLog::default(),
             actions: ActionLog::default(),
             changes: ChangeLog::default(),
+            timers: TimerLog::default(),
             lines: lines::LineLog::default(),
             commons: CommonsModel::default(),
             survived: None,

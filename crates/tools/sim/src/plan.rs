@@ -171,6 +171,8 @@ pub struct Features {
     pub channels: bool,
     /// Whether it also has counters and a ranking, and changes add and pay.
     pub economy: bool,
+    /// Whether changes also set timers, and give land.
+    pub timers: bool,
     /// Whether players also use the verbs that came after feature level 3.
     pub later_verbs: bool,
     /// Whether shards report to the estate index.
@@ -259,6 +261,9 @@ impl Plan {
         };
         if self.features.changes {
             rules.mechanics.logic = test_world::logic(self.features.channels, self.features.economy);
+        }
+        if self.features.timers {
+            test_world::add_timers(&mut rules.mechanics.logic);
         }
         if self.features.changes && self.features.commons.is_some() {
             test_world::add_first_orders(&mut rules);

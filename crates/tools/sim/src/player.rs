@@ -32,6 +32,8 @@ pub enum Operation {
     ReadCheers(Rect, Level, Option<NodeId>),
     /// A service's post, or its removal of a line. Its key follows from its content.
     Channel(Action),
+    /// A change of the workload of timers, or an answer for a timer. Its key follows from its content.
+    Timer(Action),
     /// An action of a service.
     Action(ServiceAction),
     /// The delivery of the daily order with this id.
@@ -278,7 +280,7 @@ impl Player {
             }
             Operation::Action(action) => self.proto.start_write(now, action.request().into(), None),
             Operation::Change(change) => self.proto.start_write(now, change.envelope(), None),
-            Operation::Channel(action) => {
+            Operation::Channel(action) | Operation::Timer(action) => {
                 let key = format!("{:016x}", xxhash_rust::xxh3::xxh3_64(&wire::codec::encode(&action)));
                 let request = ActionRequest { action, key, actor: Actor::default(), reason: String::new() };
                 self.proto.start_write(now, request.into(), None)

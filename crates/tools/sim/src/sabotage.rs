@@ -90,6 +90,12 @@ pub enum Sabotage {
     DoubledAdditions,
     /// A service's change pays nothing.
     UnpaidChanges,
+    /// The answer to a timer becomes a plain change, as a scheduler outside the cluster would send it.
+    UnguardedTimers,
+    /// A change loses its edits of timers.
+    LostTimers,
+    /// A change loses its gift of a field.
+    LostGifts,
 }
 
 impl Sabotage {
@@ -191,6 +197,24 @@ impl Sabotage {
             {
                 self.alter_economy(change);
             }
+            if let RequestBody::Write { envelope: Envelope::Action(call), .. } = &mut request.body {
+                self.alter_timers(&mut call.request.action);
+            }
+        }
+    }
+
+    fn alter_timers(self, action: &mut actions::Action) {
+        match (self, &mut *action) {
+            (Self::UnguardedTimers, actions::Action::FireTimer(player, firing)) => {
+                if let Some(change) = firing.answer.change() {
+                    *action = actions::Action::Change(Some(*player), Box::new(change.clone()));
+                }
+            }
+            (Self::LostTimers, actions::Action::Change(_, change)) => change.timers.clear(),
+            (Self::LostGifts, actions::Action::Change(_, change)) => {
+                change.field.iter_mut().for_each(|part| part.handover = None);
+            }
+            _ => {}
         }
     }
 

@@ -260,6 +260,8 @@ counters! {
     lines = "lines posted",
     paying_changes = "payments by changes",
     additions = "additions to counters",
+    fired_timers = "timers fired",
+    given_fields = "fields given",
     declared_scores = "declared scores",
     contended_changes = "changes outraced",
     ended_documents = "documents ended",

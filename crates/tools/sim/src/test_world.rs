@@ -144,6 +144,27 @@ pub fn logic(has_channels: bool, has_economy: bool) -> GameLogic {
     world.expect("the tables are valid").rules.mechanics.logic
 }
 
+/// Adds the collections in which the workload of timers marks its changes, and lets it give land.
+pub fn add_timers(logic: &mut GameLogic) {
+    const TABLES: &str = "collections = [
+        { name = 'diary', on = 'player', read = 'owner', write = 'service', max_bytes = 20 },
+        { name = 'deed', on = 'field', read = 'public', write = 'service', max_bytes = 20, ends_with_ownership = false },
+    ]";
+    let world = World::parse("test", &format!("{TABLES}\n{}", World::ice_age().without_mechanics()));
+    logic.collections.extend(world.expect("the tables are valid").rules.mechanics.logic.collections);
+    logic.may_give_land = true;
+}
+
+/// The collection on players that [`add_timers`] adds.
+pub fn diary() -> world::CollectionName {
+    "diary".parse().expect("a name")
+}
+
+/// The collection on fields that [`add_timers`] adds.
+pub fn deed() -> world::CollectionName {
+    "deed".parse().expect("a name")
+}
+
 /// The lines that each channel keeps.
 pub const KEPT_LINES: u16 = 8;
 

@@ -630,7 +630,11 @@ needs?: string,
 /**
  * Present if the entry can no longer be chosen.
  */
-retired?: boolean, };
+retired?: boolean, 
+/**
+ * The file of its picture, which gateways serve under `/pictures/`.
+ */
+picture?: string, };
 
 export type Currency = { one: string, many: string, };
 
@@ -816,7 +820,11 @@ level?: number,
 /**
  * Present if the entry can no longer be chosen.
  */
-retired?: boolean, };
+retired?: boolean, 
+/**
+ * The file of its picture, which gateways serve under `/pictures/`.
+ */
+picture?: string, };
 
 /**
  * Where a player has land.
@@ -1540,6 +1548,8 @@ next: number,
  */
 kept?: Array<[number, number]>, };
 
+export type ListedPlayer = { name: string, };
+
 /**
  * A channel that the client follows from now on.
  */
@@ -1814,6 +1824,28 @@ export type OwnWallet = { name: string, acorns: number,
  */
 fields: number, };
 
+/**
+ * A button that makes a call. Its arguments are the selected field, as `{x, y}`.
+ */
+export type PanelButton = { label: string, call: string, 
+/**
+ * The fields that have it: `own`, `other` or `free`.
+ */
+on: Array<string>, 
+/**
+ * The collection in which the field must have a document.
+ */
+needs?: string, };
+
+/**
+ * A member of a document on the selected field, or on the player.
+ */
+export type PanelFact = { label: string, collection: string, member: string, 
+/**
+ * Whether the value is a time in milliseconds, which the page counts down to.
+ */
+deadline: boolean, };
+
 export type Player = { name: string, acorns: number, pending: number, fields: number, };
 
 /**
@@ -1836,6 +1868,36 @@ export type PlayerAnswer = { outcome: "ok", player: Player, receipts: Array<Rece
 export type PlayerCheer = { x: number, y: number, time_ms: number, };
 
 /**
+ * A player's document in a list.
+ */
+export type PlayerDocument = { collection: string, player: string, 
+/**
+ * Any JSON; `null` after a removal. Over the WebSocket it is the JSON's text.
+ */
+value: unknown, 
+/**
+ * It grows with every write and removal, and is never used again.
+ */
+version: number, 
+/**
+ * The players who may read a document under a key, if there are any. Only services see them.
+ */
+readers?: Array<string>, };
+
+/**
+ * A page of a collection on players.
+ */
+export type PlayerDocumentList = { 
+/**
+ * In no meaningful order. Any page may be short, or empty.
+ */
+documents: Array<PlayerDocument>, 
+/**
+ * The `after` of the next page; `null` on the last one.
+ */
+next: string | null, };
+
+/**
  * Everything that the world holds about a player, except what `missing` lists.
  */
 export type PlayerExport = { outcome: "ok", player: Account, fields: Array<Field>, 
@@ -1851,6 +1913,10 @@ documents?: Array<ExportedDocument>,
  * The lines in the channels on the player, with the same exception.
  */
 lines?: Array<QuotedLine>, 
+/**
+ * The player's timers. A player's own export lacks them.
+ */
+timers?: Array<Timer>, 
 /**
  * What operators and services have done to the player, the latest first.
  */
@@ -1871,6 +1937,19 @@ scores: Array<PlayerScore>,
  * What this export lacks, and why. It is empty if the export is complete.
  */
 missing: Array<MissingData>, };
+
+/**
+ * A page of the list of all players.
+ */
+export type PlayerList = { 
+/**
+ * In no meaningful order. Any page may be short, or empty.
+ */
+players: Array<ListedPlayer>, 
+/**
+ * The `after` of the next page; `null` on the last one.
+ */
+next: string | null, };
 
 /**
  * The player's place in one ranking.
@@ -2283,6 +2362,10 @@ building?: string,
  */
 collection?: string, 
 /**
+ * With `out_of_range` and `not_an_integer`: the member that does not allow its addition, if it still does not.
+ */
+counter?: string, 
+/**
  * The crop that is already growing there.
  */
 crop?: string, 
@@ -2439,7 +2522,19 @@ guards?: Array<string>,
 /**
  * Present if the game's server may boost crops.
  */
-boosts?: Boosts, };
+boosts?: Boosts, 
+/**
+ * The commands that this world does not have.
+ */
+disabled_verbs?: Array<string>, 
+/**
+ * The buttons that the world adds to a field's panel.
+ */
+buttons?: Array<PanelButton>, 
+/**
+ * The members of documents that the panel shows.
+ */
+facts?: Array<PanelFact>, };
 
 /**
  * A shard.
@@ -2641,6 +2736,33 @@ bound_ms: number | null,
 rows: Array<Array<number>>, };
 
 /**
+ * A timer that has yet to take effect.
+ */
+export type Timer = { name: string, 
+/**
+ * When it is due, by the world's time.
+ */
+at_ms: number, arguments: unknown, 
+/**
+ * The attempts that have not ended it.
+ */
+attempts: number, 
+/**
+ * The `reason` for which the change of the last attempt was rejected, if it was.
+ */
+rejected?: string, };
+
+/**
+ * A timer has been made due.
+ */
+export type TimerDue = { outcome: "due", name: string, };
+
+/**
+ * A player's timers, by their times.
+ */
+export type TimerList = { timers: Array<Timer>, };
+
+/**
  * A message from the client.
  */
 export type ToGateway = { "type": "hello" } & Hello | { "type": "look" } & Look | { "type": "command" } & Command | { "type": "each" } & Each | { "type": "field" } & ReadField | { "type": "cheer", 
@@ -2806,8 +2928,8 @@ export type Warning = {
  * `service_down`, `service_stalled`, `webhook_failing`, `rotation_unfinished`, `stale_keys`, `clock_off`, `replicas_differ`,
  * `hot_spot`, `partition`, `gateway_down`, `gateway_not_serving`, `gateway_seeds_stale`, `game_server_failing`, `retention_delayed`,
  * `settings_differ`, `zone_risk`, `remote_copy_missing`, `label_suspect`, `memory_high`, `memory_full`, `heavy_callers`,
- * `settings_refused`, `settings_pending`, `settings_unusable`, `settings_overridden`, `disk_stalled`, `disk_full`, `gateway_cut_off`
- * or `unknown`. Later versions may add more.
+ * `settings_refused`, `settings_pending`, `settings_unusable`, `settings_overridden`, `disk_stalled`, `disk_full`, `gateway_cut_off`,
+ * `timers_overdue`, `timers_held` or `unknown`. Later versions may add more.
  */
 kind: string, 
 /**

@@ -32,7 +32,7 @@ const CHANNELS: [(&str, &str); 4] = [
 ];
 
 /// The writes that sid's deletion must erase: the operation, its caller, its request and its body, in which `@` is the marker.
-const ERASED: [(&str, &str, &str, &str); 9] = [
+const ERASED: [(&str, &str, &str, &str); 10] = [
     ("postToChunkChannel", "sid", "POST /v1/chunks/484/127/channels/town", r#"{"value":"@"}"#),
     ("postToSharedChannel", "sid", "POST /v1/channels/board/elks", r#"{"value":"@"}"#),
     ("postToPlayerChannel", "sid", "POST /v1/players/scrat/channels/wall", r#"{"value":"@"}"#),
@@ -41,6 +41,12 @@ const ERASED: [(&str, &str, &str, &str); 9] = [
     ("writePlayerDocument", "sid", "PUT /v1/players/sid/data/notes", r#"{"value":"@"}"#),
     ("writeFieldDocument", "sid", "PUT /v1/fields/30980/8190/data/sign", r#"{"value":"@"}"#),
     ("change", "studio", "POST /v1/players/sid/change", r#"{"key":"k","documents":{"pack":{"value":"@"}}}"#),
+    (
+        "change",
+        "studio",
+        "POST /v1/players/sid/change",
+        r#"{"key":"t","timers":{"t":{"in_ms":3600000,"arguments":"@"}}}"#,
+    ),
     ("call", "sid", "POST /v1/calls/keep", r#""@""#),
 ];
 /// The other operations with a body. Their texts stay, as docs/accounts.md says, or are not stored at all.

@@ -18,9 +18,9 @@ fn start(name: &str, settings: &str) -> (Cluster, HttpServer) {
     (cluster, server)
 }
 
-/// The server names a stale version in its next `conflicts` answers.
+/// The server names another stale version in each of its next `conflicts` answers.
 fn conflict(server: &HttpServer, conflicts: usize) {
-    let mut versions = std::iter::repeat_n(1, conflicts);
+    let mut versions = (1..).take(conflicts);
     server.answer(move |_| {
         let shared = json!({"key": "elks", "documents": {"chest": {"version": versions.next(), "value": 1}}});
         response("200 OK", &json!({"change": {"charge": 1, "shared": shared}}).to_string())
@@ -51,6 +51,20 @@ fn a_call_is_asked_again_after_conflicts_and_each_repeat_walks_the_same_chain() 
     conflict(&server, 0);
     assert_eq!(call(N2, "b").expect(409)["reason"], "stale_version");
     assert_eq!(sid.get("/v1/me").expect(200)["player"]["acorns"], 99);
+}
+
+#[test]
+fn retries_end_when_the_failed_condition_comes_back_unchanged() {
+    let (cluster, server) = start("hopeless-call", "");
+    let sid = Api::enter(&cluster, N1, "sid");
+    server.answer(|_| response("200 OK", r#"{"change": {"documents": {"pack": {"version": 0, "value": 1}}}}"#));
+
+    sid.ask("POST /v1/calls/kit", &[("Idempotency-Key", "a")], Some("{}")).expect(200);
+    assert_eq!(
+        sid.ask("POST /v1/calls/kit", &[("Idempotency-Key", "b")], Some("{}")).expect(409)["reason"],
+        "stale_version"
+    );
+    assert_eq!(server.requests().len(), 1 + 2);
 }
 
 #[test]

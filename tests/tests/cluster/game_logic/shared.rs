@@ -103,7 +103,7 @@ fn a_list_has_every_document_once_also_after_a_restart() {
         listed.sort();
         assert_eq!(listed, Vec::from_iter(keys.clone()));
     }
-    for path in ["board?after=guild-1", "board?limit=201", "pack", &format!("board/{}", "k".repeat(65))] {
+    for path in ["board?after=guild-1", "board?limit=201", "unknown", &format!("board/{}", "k".repeat(65))] {
         assert_eq!(studio.at(&cluster, N3).get(&format!("/v1/data/{path}")).status, 400, "{path}");
     }
 }

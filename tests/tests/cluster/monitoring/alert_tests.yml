@@ -602,6 +602,31 @@ tests:
               runbook: "The game server fails"
       - { eval_time: 10m, alertname: IcefarmGameServerFailing, exp_alerts: [] }
 
+  - name: timers are overdue, or held
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_process_fault{instance="n1",fault="timers_overdue"}', values: 0x4 1x4 0x12 }
+      - { series: 'icefarm_process_fault{instance="n2",fault="timers_held"}', values: 1x16 0 }
+    alert_rule_test:
+      - { eval_time: 7m, alertname: IcefarmTimersOverdue, exp_alerts: [] }
+      - eval_time: 8m
+        alertname: IcefarmTimersOverdue
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: "A timer is minutes late: `icefarm admin status` names the oldest"
+              runbook: "Timers do not fire"
+      - { eval_time: 10m, alertname: IcefarmTimersOverdue, exp_alerts: [] }
+      - { eval_time: 14m, alertname: IcefarmTimersHeld, exp_alerts: [] }
+      - eval_time: 15m
+        alertname: IcefarmTimersHeld
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: "This cluster was restored, and its timers wait for `icefarm timer release`"
+              runbook: "Timers do not fire"
+      - { eval_time: 17m, alertname: IcefarmTimersHeld, exp_alerts: [] }
+
   - name: queries delay the retention
     interval: 1m
     input_series:

@@ -15,6 +15,7 @@
 //! | `controller` | status polls, and the controller's actions |
 //! | `roster_check` | the controller's confirmation of the stored settings, after a start |
 //! | `memory` | the pressure on the memory, and its account |
+//! | `timer_faults` | the timers that are overdue or held |
 //! | `status` | readiness and metrics, for the driver |
 
 mod backup;
@@ -30,11 +31,13 @@ mod requests;
 mod roster_check;
 mod status;
 mod ticks;
+mod timer_faults;
 mod turn;
 
 pub use status::{NodeStatus, PeerStatus, ReplicaStatus};
 
 use crate::access::AccessCopy;
+use crate::alarms::Alarms;
 use crate::batch_reads::BatchReads;
 use crate::cheers::Cheers;
 use crate::clients::forwarding::Forwarding;
@@ -92,6 +95,7 @@ pub struct Host {
     cheers: Cheers,
     access: AccessCopy,
     sweeper: Sweeper,
+    alarms: Alarms,
     membership: Membership,
     controller: Controller,
     roster_state: RosterState,
@@ -136,6 +140,7 @@ impl Host {
             forwarding: Forwarding::new(config.random_seed),
             heat: Heat::default(),
             sweeper: Sweeper::default(),
+            alarms: Alarms::default(),
             roster_state: RosterState::default(),
             leaders_current_at: None,
             steps: 0,

@@ -24,6 +24,7 @@ impl Host {
             self.snapshots.next_tick(),
             self.cheers.next_tick(),
             self.sweeper.next_tick(),
+            self.alarms.next_tick(),
             self.clients.streams().next_tick(),
             self.controller.next_poll(),
             self.disk.writes().stuck_at().filter(|_| self.leads() > 0),

@@ -86,6 +86,7 @@ impl Host {
             self.begin_background_round();
             self.step_touched(now, time, &mut budget);
         }
+        self.alarms.finish_turn(now.mono, time, &self.replicas, &mut self.outbox);
     }
 
     /// Shows the state that the steps have left to clients, to the node's copy of the access list, and to probing peers.
@@ -304,6 +305,7 @@ impl Host {
         let Some(replica) = self.replicas.get_mut(shard) else { return };
         self.cluster.note_log_level(replica.state().level());
         self.clients.note_step(shard, replica);
+        self.alarms.note_step(shard, replica);
         if replica.poll_sweep() {
             self.sweeper.request([shard]);
         }

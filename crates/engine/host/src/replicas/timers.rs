@@ -5,14 +5,14 @@ use placement::ShardId;
 use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Debug, Default)]
-pub(crate) struct Timers {
-    at: BTreeMap<ShardId, Mono>,
-    due: BTreeSet<(Mono, ShardId)>,
+pub(crate) struct Timers<T = Mono> {
+    at: BTreeMap<ShardId, T>,
+    due: BTreeSet<(T, ShardId)>,
 }
 
-impl Timers {
+impl<T: Copy + Ord> Timers<T> {
     /// Sets when `shard` is due, replacing any earlier time; `None` means never.
-    pub fn set(&mut self, shard: ShardId, at: Option<Mono>) {
+    pub fn set(&mut self, shard: ShardId, at: Option<T>) {
         let before = match at {
             Some(at) => self.at.insert(shard, at),
             None => self.at.remove(&shard),
@@ -29,12 +29,16 @@ impl Timers {
         debug_assert_eq!(self.due.len(), self.at.len(), "each deadline is in both indexes");
     }
 
-    pub fn next(&self) -> Option<Mono> {
+    pub fn contains(&self, shard: ShardId) -> bool {
+        self.at.contains_key(&shard)
+    }
+
+    pub fn next(&self) -> Option<T> {
         self.due.first().map(|&(at, _)| at)
     }
 
     /// Takes one shard whose deadline has passed.
-    pub fn poll_due(&mut self, now: Mono) -> Option<ShardId> {
+    pub fn poll_due(&mut self, now: T) -> Option<ShardId> {
         let &(at, shard) = self.due.first()?;
         if at > now {
             return None;

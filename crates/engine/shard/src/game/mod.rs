@@ -10,6 +10,7 @@
 //! | `queries` | answers to queries, and the chunks that they need |
 //! | `cheers` | the counts of cheers in answers |
 //! | `pending` | the payments, errands and transactions that wait for other shards |
+//! | `timers` | what the host asks about timers |
 //! | `pages` | checkpoint pages, eviction, split and merge |
 //! | `memory` | what writes and outcomes cost in memory |
 //! | `checksum` | the game's part of the rolling checksum |
@@ -22,6 +23,7 @@ mod memory;
 mod pages;
 mod pending;
 mod queries;
+mod timers;
 
 pub use apply::{CommandEnded, Event, FieldChange, Output};
 pub use cheers::OutboxCheers;
@@ -31,6 +33,7 @@ pub(crate) use memory::heap_bytes;
 pub(crate) use pages::PageHome;
 pub use queries::is_local;
 pub(crate) use queries::scanned_chunks;
+pub use timers::OldestTimer;
 // The values that the engine stores or carries without interpreting them.
 pub use intershard::{Debt, Errand, Report};
 pub use intershard::{EstateReport, EstateReportId, Payment};

@@ -136,7 +136,7 @@ impl Game {
                 let documents = errand.chore.other_part().map(Target::Part).into_iter().flat_map(pages_for);
                 self.0.rows_for_errand(errand).chain(documents).collect()
             }
-            Input::Report(report, _) => Land::row_for_report(report).into_iter().collect(),
+            Input::Report(report, _) => self.0.rows_for_report(report).collect(),
             Input::Payment(_)
             | Input::PaymentAck(..)
             | Input::Abort(_)

@@ -99,6 +99,16 @@ impl Game {
                 RecordQuery::Channel(id, after) => RecordReply::Channel(
                     land.channels().channel_state(now, id, after, &is_deleted).map_err(BTreeSet::from_iter)?,
                 ),
+                RecordQuery::Timers(player) => {
+                    RecordReply::Timers(land.timers().of_player(&player).cloned().collect(), None)
+                }
+                RecordQuery::DueTimers(_, time, after) => {
+                    let (timers, next) = land.timers().due(time, after).map_err(BTreeSet::from_iter)?;
+                    RecordReply::Timers(timers, next)
+                }
+                RecordQuery::Players(range) => {
+                    RecordReply::Players(land.list_players(range, last).map_err(BTreeSet::from_iter)?)
+                }
                 RecordQuery::Binding(id) => RecordReply::Binding(land.bindings().binding(id)),
                 RecordQuery::Journal(_, filter) => {
                     RecordReply::Journal(land.journal().latest(filter).map_err(BTreeSet::from_iter)?, last)
@@ -140,6 +150,9 @@ impl Game {
                 | RecordQuery::Profile(_)
                 | RecordQuery::Binding(_)
                 | RecordQuery::Journal(..)
+                | RecordQuery::Timers(_)
+                | RecordQuery::DueTimers(..)
+                | RecordQuery::Players(_)
                 | RecordQuery::Progress(_) => false,
             },
             // A watch reports each change when it happens, a census reads each shard at a different time, and reserved acorns have left

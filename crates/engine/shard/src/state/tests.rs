@@ -16,7 +16,7 @@ use workload::{Dice, Workload};
 
 const STEPS: u64 = 600;
 /// These parts do not know their stored pages.
-const PAGED_TABLES: [&str; 5] = ["channels", "activities", "histories", "documents", "shared_documents"];
+const PAGED_TABLES: [&str; 6] = ["timers", "channels", "activities", "histories", "documents", "shared_documents"];
 
 /// A state, and a model of its store.
 #[derive(Default)]

@@ -134,6 +134,12 @@ impl Reply {
                 RecordReply::List(page) => weight_of(&page.documents),
                 RecordReply::Lines(read) => read.lines.iter().map(Line::bytes).sum::<usize>() / BYTES_PER_FIELD,
                 RecordReply::Channel(state) => state.bytes() / BYTES_PER_FIELD,
+                RecordReply::Timers(timers, _) => {
+                    timers.iter().map(world::Timer::bytes).sum::<usize>() / BYTES_PER_FIELD
+                }
+                RecordReply::Players(part) => {
+                    part.players.iter().map(|(_, document)| 1 + weight_of(document.as_slice())).sum()
+                }
                 RecordReply::Standing(_)
                 | RecordReply::Profile(..)
                 | RecordReply::Binding(_)

@@ -23,6 +23,12 @@ impl Answer {
                 outcome: Outcome::Rejected(why @ (Rejection::NoVerdict | Rejection::NeedsBuilding { .. })),
                 ..
             } => AnswerBody::Refused(Refusal::NotAllowed { reason: why.to_string() }),
+            AnswerBody::Applied { outcome: Outcome::Rejected(why), .. }
+            | AnswerBody::Settled { outcome: Outcome::Rejected(why), .. }
+                if why.for_level(level).since() >= FeatureLevel::SEVENTH =>
+            {
+                AnswerBody::Refused(Refusal::NotAllowed { reason: why.to_string() })
+            }
             AnswerBody::Applied { outcome, receipt } => {
                 AnswerBody::Applied { outcome: outcome.for_level(level), receipt }
             }

@@ -93,8 +93,8 @@ impl Reply {
     #[doc(hidden)]
     pub fn new(outcome: Outcome, receipts: Vec<Receipt>, cheers: CheerCounts) -> Result<Self, Error> {
         match (outcome, receipts.last().copied()) {
-            (Outcome::UnderWay(_) | Outcome::Agreed, _) | (_, None) => Err(mismatched_answer()),
             (Outcome::Rejected(rejection), _) => Err(Error::Rejected(rejection, receipts)),
+            (Outcome::UnderWay(_) | Outcome::Agreed, _) | (_, None) => Err(mismatched_answer()),
             (outcome, Some(receipt)) => Ok(Self { outcome, receipt, receipts, cheers }),
         }
     }

@@ -16,7 +16,8 @@ use world::document::{Reader, Selection};
 use world::grid::CHUNK;
 use world::rules::logic::HolderKind;
 use world::{
-    Account, AccountStatus, Acorns, ChunkId, Document, FieldView, Millis, PlayerName, Rect, Rejection, Standing, Trade,
+    Account, AccountStatus, Acorns, ChunkId, Document, FieldView, Millis, PlayerName, Rect, Rejection, Standing, Timer,
+    Trade,
 };
 
 /// How many chunks or standings are read at a time.
@@ -68,6 +69,8 @@ pub struct Export {
     pub documents: Vec<Document>,
     /// The lines in the channels on the player, with the same exception. What the player has posted elsewhere is not among them.
     pub lines: Vec<(ChannelAddress, Line)>,
+    /// The player's timers. A player's own export lacks them, because only services read timers.
+    pub timers: Vec<Timer>,
 }
 
 impl Service {
@@ -131,7 +134,19 @@ impl Service {
 
         let actions = self.actions_of(name).await?;
         let lines = self.lines_of(name, reader).await?;
-        Ok(Some(Export { account, fields, trades, progress, actions, history, documents, lines }))
+        let timers = self.timers_of(name, reader).await?;
+        Ok(Some(Export { account, fields, trades, progress, actions, history, documents, lines, timers }))
+    }
+
+    async fn timers_of(&self, name: PlayerName, reader: Reader) -> Result<Vec<Timer>, Error> {
+        if reader != Reader::Service {
+            return Ok(Vec::new());
+        }
+        match self.timers(name).await {
+            // The cluster is below feature level 7.
+            Err(Error::Invalid { .. }) => Ok(Vec::new()),
+            result => result,
+        }
     }
 
     /// The deleted ones among the players that an export names.

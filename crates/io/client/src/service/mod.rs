@@ -76,6 +76,10 @@ impl Service {
         Self { client, reason: String::new(), actor: Actor::default(), token: None, reports_first_outcomes: false }
     }
 
+    pub(crate) fn client(&self) -> &Client {
+        &self.client
+    }
+
     /// Gives this reason in the audit log.
     #[must_use]
     pub fn because(self, reason: &str) -> Self {

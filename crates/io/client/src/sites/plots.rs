@@ -41,7 +41,8 @@ pub(super) struct Occupancy {
 impl PlotRules {
     pub fn new(rules: &RuleBook, terrain: Option<Terrain>) -> Self {
         let camps = rules.mechanics.camps.as_ref();
-        let fertile = || rules.crops.iter().flat_map(|crop| crop.grows_on.iter()).collect();
+        let suits = |it: &Terrain| rules.crops.is_empty() || rules.crops.iter().any(|crop| crop.grows_on.contains(*it));
+        let fertile = || Terrain::ALL.into_iter().filter(|it| it.claimable()).filter(suits).collect();
         Self {
             radius: camps.map_or(OPEN_RADIUS, |camps| u32::from(camps.reserves).clamp(MIN_RADIUS, CHUNK / 2 - 1)),
             max_camps: camps.map(|camps| camps.per_chunk.into()),

@@ -20,7 +20,7 @@ impl Land {
     pub fn act(&mut self, now: Millis, request: &ActionRequest) -> (Acted, ActionEffects) {
         match request.action {
             // An event with an origin was caused by a service or an operator.
-            Action::Own(..) | Action::Lapse(..) | Action::Access(AccessChange::Expire(_)) => {
+            Action::Own(..) | Action::Lapse(..) | Action::FireTimer(..) | Action::Access(AccessChange::Expire(_)) => {
                 self.apply_action(now, request)
             }
             _ => self.with_origin(request, |land| land.apply_action(now, request)),
@@ -92,6 +92,9 @@ impl Land {
                 LineRemoved(self.channels_mut().remove_line(now, line).map_err(ActionRejection::Change)?)
             }
             Action::Purge(ref purge) => self.channels_mut().purge(purge),
+            Action::FireTimer(player, ref firing) => self.fire_timer(now, player, firing)?,
+            Action::AdvanceTimer(player, ref name) => self.timers_mut().advance(now, &player, name)?,
+            Action::ReleaseTimers(_) => self.timers_mut().release(),
             Action::SkipNumbers(_) => {
                 self.skip_lost_numbers(now, 0);
                 Done

@@ -5,7 +5,7 @@
 use super::notices::Notices;
 use super::{
     Activities, Bindings, Channels, Chunks, Environment, EstateIndex, EstateReports, Inbox, Journal, Land, Ledger,
-    Ownership, PlayerDocuments, Profiles, RequestKeys, SharedDocuments, Tenures,
+    Ownership, PlayerDocuments, Profiles, RequestKeys, SharedDocuments, Tenures, Timers,
 };
 
 /// A row names a group's two types, each with the method of [`Land`] that borrows it, and then the group's parts.
@@ -74,6 +74,10 @@ borrows! {
     /// The documents on fields, players and keys. The pages concerned must be in memory.
     documents() -> DocumentsRef, documents_mut() -> DocumentsMut with notices:
         changes { chunks: Chunks, documents: PlayerDocuments, shared_documents: SharedDocuments } reads {};
+
+    /// The players' timers. The rows concerned must be in memory.
+    timers() -> TimersRef, timers_mut() -> TimersMut:
+        changes { timers: Timers } reads { activities: Activities };
 
     /// The lines of channels. The [pages](Land::pages_for) concerned must be in memory.
     channels() -> ChannelsRef, channels_mut() -> ChannelsMut with notices:

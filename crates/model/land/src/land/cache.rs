@@ -5,6 +5,7 @@ use super::Parts;
 use super::channels::{channels_on, list_of_readers};
 use super::deletion::forgotten_buckets;
 use crate::page::{LazyPage, PageError, PageKey};
+use crate::parts::paged_table::Paged;
 use intershard::{Errand, Report, Site};
 use world::rules::logic::GameLogic;
 use world::{ChannelAddress, ChunkId, Outcome, PlayerPage, Target};
@@ -119,7 +120,9 @@ impl Land {
                     match page {
                         PlayerPage::Activity => pages.push(LazyPage::Activity(player)),
                         PlayerPage::Documents => pages.push(LazyPage::Documents(player)),
+                        PlayerPage::Timers => pages.push(self.timers().row_of(&player)),
                         PlayerPage::All => {
+                            pages.push(self.timers().row_of(&player));
                             pages.extend(Parts::rows_of(player).chain(channels_on(player, logic).map(lines)));
                         }
                     }
@@ -148,8 +151,11 @@ impl Land {
         std::iter::once(LazyPage::Inbox(site.bucket(self.env.seed), errand.id.player)).chain(activity)
     }
 
-    /// The row for [`Land::conclude`]. An activity that waits for a report is never evicted.
-    pub fn row_for_report(report: &Report) -> Option<LazyPage> {
-        matches!(report.outcome, Outcome::Changed(_)).then_some(LazyPage::Documents(report.id.player))
+    /// The rows for [`Land::conclude`]. An activity that waits for a report is never evicted.
+    pub fn rows_for_report(&self, report: &Report) -> impl Iterator<Item = LazyPage> + use<> {
+        let player = report.id.player;
+        let documents = matches!(report.outcome, Outcome::Changed(_)).then_some(LazyPage::Documents(player));
+        let timers = self.parts.timers.rows().has_evicted().then(|| self.timers().row_of(&player));
+        documents.into_iter().chain(timers)
     }
 }

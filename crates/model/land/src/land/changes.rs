@@ -15,7 +15,7 @@ use world::play::spending;
 use world::rules::logic::Access;
 use world::{
     Acorns, CallAnswer, Cause, Change, Changed, CollectionName, Edit, ErrandId, EventKind, FeatureLevel, FieldPart,
-    Holder, Json, Millis, OtherPart, Outcome, PlayerName, Rejection, WorldEvent,
+    Holder, Json, Millis, OtherPart, Outcome, PlayerName, Rejection, Shift, TimerName, WorldEvent,
 };
 
 type Versions = Vec<(CollectionName, u64)>;
@@ -27,7 +27,9 @@ struct Waiter {
     result: Option<Json>,
     request: Option<ActionRequest>,
     may_retry: bool,
+    is_repeat: bool,
     cause: Option<Box<Cause>>,
+    fired: Option<TimerName>,
 }
 
 impl Land {
@@ -62,15 +64,36 @@ impl Land {
         answer: &CallAnswer,
     ) -> Result<Outcome, Rejection> {
         let (result, change) = answer.content().ok_or(Rejection::Refused)?;
-        let max = self.env.rules.mechanics.logic.max_call_grant;
-        if change.grant > max {
-            return Err(Rejection::GrantTooHigh { max });
-        }
+        self.check_server_rights(change)?;
 
-        let may_retry = matches!(answer, CallAnswer::Attempt(..));
+        let is_repeat = matches!(answer, CallAnswer::Repeat(..));
+        let may_retry = is_repeat || matches!(answer, CallAnswer::Attempt(..));
         let cause = change.call.clone().map(|name| Box::new(Cause::Call(name)));
-        let waiter = Waiter { asker, result: result.cloned(), request: None, may_retry, cause };
-        self.begin_change(now, player, change, waiter).map_err(|rejection| retry_or(rejection, may_retry))
+        let waiter = Waiter { asker, result: result.cloned(), may_retry, is_repeat, cause, ..Waiter::default() };
+        self.begin_change(now, player, change, waiter)
+            .map_err(|rejection| retry_or(rejection, may_retry, is_repeat, self.env.level))
+    }
+
+    /// Applies what the game server has answered for the timer `name`. Its events name the timer like a call.
+    pub(super) fn timer_change(
+        &mut self,
+        now: Millis,
+        player: PlayerName,
+        name: &TimerName,
+        change: &Change,
+    ) -> Result<Outcome, Rejection> {
+        self.check_server_rights(change)?;
+        let cause = Some(Box::new(Cause::Call(name.as_str().into())));
+        self.begin_change(now, player, change, Waiter { cause, fired: Some(name.clone()), ..Waiter::default() })
+    }
+
+    /// Gateways speak for the game server, so the world file bounds what they can do in its name.
+    fn check_server_rights(&self, change: &Change) -> Result<(), Rejection> {
+        let logic = &self.env.rules.mechanics.logic;
+        if change.grant > logic.max_call_grant {
+            return Err(Rejection::GrantTooHigh { max: logic.max_call_grant });
+        }
+        if change.has_handover() && !logic.may_give_land { Err(Rejection::HandoverForbidden) } else { Ok(()) }
     }
 
     /// Applies a service's change, whose key is new.
@@ -101,6 +124,7 @@ impl Land {
         let is_locked =
             |edit: &Edit| player.is_some_and(|player| self.activities().is_locked(&player, edit.collection));
         change.documents.iter().any(is_locked)
+            || player.is_some_and(|player| self.timers().is_any_locked(&player, &change.timers))
             || change.only_field().is_some_and(|it| self.fields().is_being_traded(it.field))
     }
 
@@ -111,13 +135,14 @@ impl Land {
         change: &Change,
         waiter: Waiter,
     ) -> Result<Outcome, Rejection> {
-        let &Change { charge, grant, ref documents, ref field, ref other, .. } = change;
+        let &Change { charge, grant, ref documents, ref field, ref other, ref timers, .. } = change;
         if change.second_holder() == Some(player.into()) {
             return Err(Rejection::SamePlayer { player });
         }
         let has = self.player(&player).ok_or(Rejection::NoSuchPlayer { player })?.acorns;
         self.activities().check_unlocked(&player, documents)?;
         let edits = self.documents().resolve_edits(player.into(), documents)?;
+        self.timers().check_edits(&player, timers)?;
 
         let (payment, funds) = (change.payment(), charge.plus(change.payment()));
         if has < funds {
@@ -128,8 +153,10 @@ impl Land {
             return Err(Rejection::GrantTooHigh { max: Acorns(Acorns::MAX_TRADED.0.saturating_sub(has.0)) });
         }
 
-        let Waiter { asker, result, request, may_retry, cause } = waiter;
-        let prepared = PreparedChange { time: now, grant, edits, result, request, may_retry, cause };
+        let Waiter { asker, result, request, may_retry, is_repeat, cause, fired } = waiter;
+        let timers = timers.clone();
+        let prepared =
+            PreparedChange { time: now, grant, edits, result, request, may_retry, cause, is_repeat, timers, fired };
         let until = now.plus(TIME_TO_LIVE.0);
         let chore = match (field, other) {
             (Some(part), _) => Chore::Change(Box::new(part.clone()), until),
@@ -152,9 +179,14 @@ impl Land {
     ) -> Outcome {
         let conclude = |land: &mut Self| match reported {
             Outcome::Changed(second) => land.commit_change(player, charge, prepared, second.versions.clone()),
-            Outcome::Rejected(rejection) => Outcome::Rejected(retry_or(*rejection, prepared.may_retry)),
+            Outcome::Rejected(rejection) => {
+                Outcome::Rejected(retry_or(*rejection, prepared.may_retry, prepared.is_repeat, land.env.level))
+            }
             other => other.clone(),
         };
+        if let Some(name) = &prepared.fired {
+            self.timers_mut().note_outcome(&player, name, reported);
+        }
         let Some(request) = &prepared.request else { return conclude(self) };
 
         let outcome = self.with_origin(request, conclude);
@@ -194,11 +226,21 @@ impl Land {
         if self.parts.profiles.is_deleted(&player) {
             return Versions::new();
         }
+        self.timers_mut().write_edits(prepared.time, player, &prepared.timers);
         self.write_edits(prepared.time, player.into(), &prepared.edits)
     }
 
-    /// Decides the field's part of a change.
+    /// Decides a change that has [only a field's part](Change::only_field), and so leaves the field to its owner.
     pub(super) fn change_only_field(&mut self, now: Millis, part: &FieldPart) -> Result<Box<Changed>, Rejection> {
+        self.change_field(now, part).map(|(changed, _)| changed)
+    }
+
+    /// Decides the field's part of a change. Returns the change of owner too, if there is one.
+    pub(super) fn change_field(
+        &mut self,
+        now: Millis,
+        part: &FieldPart,
+    ) -> Result<(Box<Changed>, Option<Shift>), Rejection> {
         let field = part.field;
         if self.fields().is_being_traded(field) {
             return Err(Rejection::BeingTraded { field });
@@ -214,15 +256,20 @@ impl Land {
         if part.version.is_some_and(|expected| expected != view.version) {
             return Err(Rejection::StaleField { field, version: view.version });
         }
-        let edits = self.documents().resolve_edits(field.into(), &part.documents)?;
+        let loses_owner = part.handover.is_some() && view.owner.is_some() && view.owner != part.recipient();
+        let edits = self.documents().resolve_field_edits(field, &part.documents, loses_owner)?;
         if !part.boost.is_empty() {
             self.fields_mut().try_play(field.chunk(), |play| play.boost(now, field, part.boost))?;
             self.notices.touched().fields.insert(field);
         }
+        let shift = match part.handover {
+            Some(handover) => self.fields_mut().try_play(field.chunk(), |play| play.hand_over(now, field, handover))?,
+            None => None,
+        };
 
         let mut changed = Box::<Changed>::default();
         changed.versions = self.write_edits(now, field.into(), &edits);
-        Ok(changed)
+        Ok((changed, shift))
     }
 
     /// Decides the part of a key, or of another player. The shard of the `payer` has the payment in escrow.
@@ -324,11 +371,15 @@ impl<'a> ActivitiesRef<'a> {
     }
 }
 
-fn retry_or(rejection: Rejection, may_retry: bool) -> Rejection {
-    if may_retry && rejection.is_conflict() { Rejection::Retry } else { rejection }
+fn retry_or(rejection: Rejection, may_retry: bool, is_repeat: bool, level: FeatureLevel) -> Rejection {
+    match (may_retry, rejection.is_lock()) {
+        (true, true) => Rejection::RetryAfterLock.for_level(level),
+        (true, false) if rejection.is_conflict() && !is_repeat => Rejection::Retry,
+        _ => rejection,
+    }
 }
 
-fn action_outcome(outcome: Outcome) -> Result<ActionOutcome, ActionRejection> {
+pub(super) fn action_outcome(outcome: Outcome) -> Result<ActionOutcome, ActionRejection> {
     match outcome {
         Outcome::Changed(changed) => Ok(ActionOutcome::Changed(changed)),
         Outcome::UnderWay(errand) => Ok(ActionOutcome::UnderWay(errand)),

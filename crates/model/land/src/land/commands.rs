@@ -28,7 +28,7 @@ impl Land {
         command: &Command,
         verdict: Option<Verdict>,
     ) -> Outcome {
-        if let Some(Err(rejection)) = self.env.rules.mechanics.logic.guard(command).map(|guard| guard.check(verdict)) {
+        if let Err(rejection) = self.env.rules.mechanics.logic.admit(command, verdict) {
             return Outcome::Rejected(rejection);
         }
 

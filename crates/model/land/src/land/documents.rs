@@ -97,10 +97,21 @@ impl<'a> DocumentsRef<'a> {
 
     /// Checks the edits, and replaces their additions with the values that result.
     pub(super) fn resolve_edits(self, holder: Holder, edits: &[Edit]) -> Result<Vec<Edit>, Rejection> {
-        edits.iter().map(|edit| self.resolve_edit(holder, edit.clone())).collect()
+        edits.iter().map(|edit| self.resolve_edit(holder, edit.clone(), false)).collect()
     }
 
-    fn resolve_edit(self, holder: Holder, mut edit: Edit) -> Result<Edit, Rejection> {
+    /// The same for a field. If it `loses_owner` first, additions do not count on from the documents that end with that.
+    pub(super) fn resolve_field_edits(
+        self,
+        field: world::FieldId,
+        edits: &[Edit],
+        loses_owner: bool,
+    ) -> Result<Vec<Edit>, Rejection> {
+        let ends = |edit: &Edit| loses_owner && !self.env.goes_with_field(edit.collection);
+        edits.iter().map(|edit| self.resolve_edit(field.into(), edit.clone(), ends(edit))).collect()
+    }
+
+    fn resolve_edit(self, holder: Holder, mut edit: Edit, ends_first: bool) -> Result<Edit, Rejection> {
         let collection = edit.collection;
         let limit = self.env.rules.mechanics.logic.collection_on(HolderKind::from(holder), collection)?.max_bytes;
         let check_size = |edit: &Edit| match edit.stored() {
@@ -117,8 +128,10 @@ impl<'a> DocumentsRef<'a> {
         }
 
         if edit.has_additions() {
-            let sum =
-                counters::add(stored.and_then(|document| document.value.as_ref()), &std::mem::take(&mut edit.add));
+            let sum = counters::add(
+                stored.filter(|_| !ends_first).and_then(|document| document.value.as_ref()),
+                &std::mem::take(&mut edit.add),
+            );
             edit.value = Some(sum.map_err(|fault| match fault {
                 AdditionFault::NotAnInteger => Rejection::NotAnInteger { collection },
                 AdditionFault::OutOfRange => Rejection::OutOfRange { collection },

@@ -7,8 +7,7 @@ use crate::parts::paged_table::Paged;
 use intershard::{Chore, Debt, Errand, Report, Run, Transfer};
 use world::play::{Context, Played};
 use world::{
-    AccountStatus, Acorns, Bucket, Changed, Command, Deed, ErrandId, FieldId, Millis, Outcome, PlayerName, Rejection,
-    Shift, Standing,
+    Acorns, Bucket, Changed, Command, Deed, ErrandId, FieldId, Millis, Outcome, PlayerName, Rejection, Shift, Standing,
 };
 
 /// The result of an errand that has spent nothing and changed no field.
@@ -80,8 +79,10 @@ impl Land {
             Chore::Refuse(_, rejection) => unchanged(id, Err(*rejection)),
             Chore::Change(part, until) if now > *until => unchanged(id, Err(Rejection::TooLate { field: part.field })),
             Chore::Change(part, _) => {
-                let result = self.with_cause(id.player, cause.as_deref(), |land| land.change_only_field(now, part));
-                changed(id, result, Acorns::ZERO)
+                let result = self.with_cause(id.player, cause.as_deref(), |land| land.change_field(now, part));
+                let shift = result.as_ref().ok().and_then(|(_, shift)| *shift);
+                let changes = shift.map(|shift| (part.field, Some(shift))).into_iter().collect();
+                Run { changes, ..changed(id, result.map(|(changed, _)| changed), Acorns::ZERO) }
             }
             Chore::ChangeOther(_, until) if now > *until => unchanged(id, Err(Rejection::Unreached)),
             Chore::ChangeOther(part, _) => {
@@ -103,10 +104,13 @@ impl Land {
     /// finishes.
     pub fn screen(&self, Errand { id, chore, .. }: &mut Errand, standing: impl Fn(PlayerName) -> Standing) {
         let may_play = |player| standing(player).may_play();
+        let is_deleted = |player: &PlayerName| standing(*player).status.is_deleted();
         let rejection = match *chore {
             // The deletion drops the records that would stop a late duplicate.
-            _ if matches!(standing(id.player).status, AccountStatus::Deleting | AccountStatus::Deleted) => {
-                Some(Rejection::NoSuchPlayer { player: id.player })
+            _ if is_deleted(&id.player) => Some(Rejection::NoSuchPlayer { player: id.player }),
+            // The deletion may have released the recipient's land already. A ban only keeps a player from acting.
+            Chore::Change(ref part, _) => {
+                part.recipient().filter(is_deleted).map(|player| Rejection::NoSuchPlayer { player })
             }
             Chore::HoldAcorns(trade) => (!may_play(trade.by)).then_some(Rejection::OfferSuspended { trade }),
             Chore::Do(Command::Buy { field, .. }, _) => {

@@ -19,7 +19,7 @@ pub(super) struct Lifecycle {
 
 /// What becomes of a deleted player's data in a part.
 pub(super) enum Deletion {
-    /// [`Action::Close`](actions::Action::Close) calls this, and so does each of its retries. The rows whose key is `(player)` are in memory.
+    /// [`Action::Close`](actions::Action::Close) calls this, and so does each of its retries. The player's [rows](world::PlayerPage::All) are in memory.
     Erase(fn(&mut Land, PlayerName)),
     /// Like [`Deletion::Erase`], once the player has no errand or trade under way.
     EraseWhenIdle(fn(&mut Land, PlayerName)),

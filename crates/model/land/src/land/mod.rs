@@ -12,6 +12,7 @@
 //! | `trades` | offers, and the atomic commit of trades |
 //! | `access`, `bindings`, `journal` | bans and revocations; first-wins records; audited actions |
 //! | `documents`, `shared_documents`, `changes` | a studio's own data; its atomic changes |
+//! | `timers`, `player_list` | setting and firing timers; the pages of all players |
 //! | `channels`, `sweep` | posts, reports, removals and reads of lines; the search for lines to purge |
 //! | `notices` | what has changed, and the events for the history service |
 //! | `persistence`, `cache`, `paged_parts` | checkpoints, splits and merges; loading and evicting pages |
@@ -41,11 +42,13 @@ pub mod notices;
 mod paged_parts;
 mod payments;
 mod persistence;
+mod player_list;
 mod queries;
 pub mod reconcile;
 mod shared_documents;
 pub mod sweep;
 mod tenures;
+mod timers;
 pub mod trades;
 mod views;
 
@@ -69,6 +72,7 @@ use crate::parts::request_keys::RequestKeys;
 use crate::parts::shared_documents::SharedDocuments;
 use crate::parts::table::Row;
 use crate::parts::tenures::Tenures;
+use crate::parts::timers::Timers;
 use lifecycle::{Deletion, Lifecycle, Restore};
 use notices::Notices;
 use paged_parts::paged_parts;
@@ -103,6 +107,11 @@ paged_parts! {
         documents: PlayerDocuments => Documents(player) {
             deletion: Deletion::Erase(|land, player| land.documents_mut().erase_documents(player)),
             export: ["documents"], restore: Restore::FollowClock
+        }
+        // The restore also holds the timers, because a copy must not call the production server.
+        timers: Timers => Timers(id) {
+            deletion: Deletion::Erase(|land, player| land.timers_mut().erase_timers(player)),
+            export: ["timers"], restore: Restore::FollowClock
         }
         // A shared document belongs to the studio, even if it names the player.
         shared_documents: SharedDocuments => Shared(id) { deletion: Deletion::Kept, export: [], restore: Restore::FollowClock }

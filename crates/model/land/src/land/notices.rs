@@ -91,7 +91,7 @@ impl Land {
     ) -> T {
         let Some(cause) = cause else { return apply(self) };
         self.amending_events(apply, |event| {
-            if event.player != Some(player) {
+            if event.player != Some(player) && event.other.is_none() {
                 event.other = Some(player);
             }
             match cause {

@@ -132,6 +132,7 @@ impl Land {
             latest_entry: self.parts.journal.latest_entry(),
             report_version: self.parts.estate_reports.version(),
             payment_floor: self.parts.ledger.payment_floor(),
+            holds_timers: self.parts.timers.is_held(),
             backfill: self.parts.estate_reports.backfill(),
         }
     }

@@ -15,6 +15,7 @@ pub struct Counters {
     pub report_version: u64,
     pub backfill: Backfill,
     pub payment_floor: u64,
+    pub holds_timers: bool,
 }
 
 /// How far the backfill has got. The variants are in the order of its progress.
@@ -62,10 +63,13 @@ pub struct Head {
     /// Omitted until a payable has expired, which takes feature level 5.
     #[serde(default)]
     payment_floor: u64,
+    /// Omitted unless a restore holds the timers, which takes feature level 7.
+    #[serde(default)]
+    holds_timers: bool,
 }
 
 primitives::serialize_trailing!(Head as "LandHead" {
-    granted, received, harvested, settled; spending, recovery, ticks, reports, journal, payment_floor
+    granted, received, harvested, settled; spending, recovery, ticks, reports, journal, payment_floor, holds_timers
 });
 
 impl From<Counters> for Head {
@@ -93,14 +97,14 @@ impl From<Counters> for Head {
             reports,
             journal,
             payment_floor: counters.payment_floor,
+            holds_timers: counters.holds_timers,
         }
     }
 }
 
 impl From<Head> for Counters {
-    fn from(
-        Head { granted, received, harvested, settled, spending, recovery, ticks, reports, journal, payment_floor }: Head,
-    ) -> Self {
+    fn from(head: Head) -> Self {
+        let Head { granted, received, harvested, settled, spending, recovery, ticks, reports, journal, .. } = head;
         let (spent, brought, gone) = spending.unwrap_or_default();
         let (surplus, missing, version_floor) = recovery.unwrap_or_default();
         let (report_version, backfill) = reports.unwrap_or_default();
@@ -124,7 +128,8 @@ impl From<Head> for Counters {
             latest_entry: journal,
             report_version,
             backfill,
-            payment_floor,
+            payment_floor: head.payment_floor,
+            holds_timers: head.holds_timers,
         }
     }
 }

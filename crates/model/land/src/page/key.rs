@@ -5,6 +5,7 @@ use actions::journal::EntryId;
 use actions::{ACCESS_BUCKET, BindingId};
 use primitives::AccessKey;
 use serde::{Deserialize, Serialize};
+use world::timer::TimersId;
 use world::{Bucket, ChannelId, ChunkId, CollectionName, Holder, PlayerName, SharedId, WorldSeed};
 
 /// Which part of the land a page holds. The kinds sort in the order of their tag bytes.
@@ -51,6 +52,8 @@ pub enum PageKey {
     Shared(SharedId),
     /// The lines of a channel. This kind needs feature level 6.
     Lines(ChannelId),
+    /// A player's timers. This kind needs feature level 7.
+    Timers(TimersId),
 }
 
 /// Names a segment of the journal.
@@ -95,6 +98,8 @@ pub enum LazyPage {
     Shared(SharedId),
     /// See [`PageKey::Lines`].
     Lines(ChannelId),
+    /// See [`PageKey::Timers`].
+    Timers(TimersId),
 }
 
 impl LazyPage {
@@ -117,6 +122,7 @@ impl LazyPage {
             Self::Documents(player) => PageKey::Documents(player),
             Self::Shared(id) => PageKey::Shared(id),
             Self::Lines(id) => PageKey::Lines(id),
+            Self::Timers(id) => PageKey::Timers(id),
         }
     }
 }
@@ -137,6 +143,7 @@ impl PageKey {
     pub(crate) const DOCUMENTS_TAG: u8 = 16;
     pub(crate) const SHARED_TAG: u8 = 18;
     pub(crate) const LINES_TAG: u8 = 19;
+    pub(crate) const TIMERS_TAG: u8 = 20;
 
     /// The bucket that a page belongs to; `None` if the page describes the whole land. A segment of the journal has entries of other
     /// buckets too, so a split must [cut](SegmentId::cut) it.
@@ -158,6 +165,7 @@ impl PageKey {
             Self::Access(_) => Some(ACCESS_BUCKET),
             Self::Shared(id) => Some(id.hash.bucket()),
             Self::Lines(id) => Some(id.bucket()),
+            Self::Timers(id) => Some(id.bucket()),
         }
     }
 
@@ -191,6 +199,7 @@ impl PageKey {
             Self::EstateGroup(number) => (17, &number.to_be_bytes()[..], None),
             Self::Shared(id) => return write_compound(into, Self::SHARED_TAG, id),
             Self::Lines(id) => return write_compound(into, Self::LINES_TAG, id),
+            Self::Timers(id) => (Self::TIMERS_TAG, &id.0.to_be_bytes()[..], None),
         };
         let name = name.map_or(&[][..], PlayerName::as_bytes);
         into.push(tag);
@@ -226,6 +235,10 @@ impl PageKey {
             [17, a, b, c, d] => Some(Self::EstateGroup(u32::from_be_bytes([a, b, c, d]))),
             [Self::SHARED_TAG, ref id @ ..] => decode_exact(id).ok().map(Self::Shared),
             [Self::LINES_TAG, ref id @ ..] => decode_exact(id).ok().map(Self::Lines),
+            [Self::TIMERS_TAG, ref id @ ..] => {
+                let id = id.try_into().ok().map(u64::from_be_bytes).filter(|id| id >> TimersId::BITS == 0);
+                id.map(TimersId).map(Self::Timers)
+            }
             _ => None,
         };
         // MessagePack has several encodings of a value, but a page has one key.

@@ -13,6 +13,7 @@
 //! | `activities`, `inbox` | players' outgoing errands and trades; the errands that ran here; idle ones are loaded on demand |
 //! | `journal` | audited actions; loaded on demand |
 //! | `bindings`, `request_keys` | first-wins records |
+//! | `timers` | the players' timers, and when they are due |
 //! | `access` | bans and revocations |
 //! | `table`, `paged_table`, `clock_hand`, `key_filter`, `dirty_set`, `expiry` | what parts are built from |
 
@@ -38,6 +39,7 @@ pub mod request_keys;
 pub mod shared_documents;
 pub mod table;
 pub mod tenures;
+pub mod timers;
 
 use crate::page::PageKey;
 use std::collections::BTreeMap;

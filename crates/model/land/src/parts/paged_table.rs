@@ -47,11 +47,13 @@ impl<R: PagedRow> Paged for PagedTable<R> {
 pub trait PagedRow: Row + Default {
     /// The first byte of the keys of the rows' pages.
     const TAG: u8;
+    /// A prefix of a row's page up to this length leaves the row in the store. The part may index the row by it.
+    const SUMMARY_BYTES: usize = FORMAT_BYTES;
 
     /// Whether only an input or a query that names the row can need it. The index ignores such a row.
     fn is_idle(&self) -> bool;
 
-    /// What a restore needs of the row's page: all of it, or at most [`FORMAT_BYTES`].
+    /// What a restore needs of the row's page: all of it, or at most [`PagedRow::SUMMARY_BYTES`].
     fn needed_len(page: &[u8]) -> usize {
         if page::decode(page).is_ok_and(|row: Self| row.is_idle()) { 0 } else { page.len() }
     }
@@ -231,7 +233,7 @@ impl<R: PagedRow> Part<PageKey> for PagedTable<R> {
     fn restore(checkpoint: &Checkpoint<'_>) -> Result<Self, PageError> {
         let mut table = Self::default();
         for (key, needed) in checkpoint.pages(R::key_of) {
-            if needed.len() <= FORMAT_BYTES {
+            if needed.len() <= R::SUMMARY_BYTES {
                 table.stored.insert(hash::<R>(key));
             } else {
                 table.load(key, Some(needed))?;

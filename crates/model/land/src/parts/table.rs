@@ -7,6 +7,7 @@ use primitives::part::{Cut, PageWriter, Part, Size, btree_bytes};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::collections::BTreeMap;
+use std::ops::Bound;
 
 /// The declaration of a [`Table`]: a row is the content of a page.
 pub trait Row: Serialize + DeserializeOwned {
@@ -119,6 +120,11 @@ impl<R: Row> Table<R> {
 
     pub fn iter(&self) -> impl Iterator<Item = (&R::Key, &R)> {
         self.rows.iter()
+    }
+
+    /// The rows after the key `after`, in order.
+    pub fn iter_after(&self, after: Option<R::Key>) -> impl Iterator<Item = (&R::Key, &R)> {
+        self.rows.range((after.map_or(Bound::Unbounded, Bound::Excluded), Bound::Unbounded))
     }
 
     pub fn index(&self) -> &R::Index {

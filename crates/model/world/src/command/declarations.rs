@@ -18,7 +18,7 @@
 use super::expansion::commands;
 use super::{Sender, Start};
 use crate::channel::{LineId, Post};
-use crate::target::PlayerPage::{Activity, Documents};
+use crate::target::PlayerPage::{self, Activity, Documents};
 use crate::{Acorns, Bargain, BuildingId, CallAnswer, Change, CharacterId, CropId, FeatureLevel};
 
 commands! {
@@ -112,7 +112,7 @@ commands! {
     /// Carry out what the game server has answered to the player's call. Only a gateway sends it.
     Call(answer: CallAnswer) {
         words: { _ => "call", guardable: false; }
-        start: Start::Wallet(if answer.content().is_some() { &[Activity, Documents] } else { &[Activity] }),
+        start: Start::Wallet(answer.content().map_or(&[Activity], |(_, change)| PlayerPage::of_change(change))),
         since: answer.since(),
         sender: Sender::Gateway,
         change: answer.content().map(|(_, change)| change),

@@ -16,6 +16,7 @@ impl Rejection {
     #[must_use]
     pub fn for_level(self, level: FeatureLevel) -> Self {
         match self {
+            Self::RetryAfterLock if level < FeatureLevel::SEVENTH => Self::Retry,
             _ if level >= FeatureLevel::FOURTH => self,
             Self::NoCamp { field, player } => Self::TooManyInChunk { field, player, limit: 0 },
             Self::Reserved { field, terrain } => Self::NotClaimable { field, terrain },

@@ -5,6 +5,7 @@
 mod channels;
 mod logic;
 mod mechanics;
+mod page;
 mod rankings;
 mod theme;
 
@@ -115,10 +116,12 @@ struct WorldFile {
     seed: Spanned<u64>,
     /// World files of the first release have no landscape.
     #[serde(default)]
-    landscape: Landscape,
+    landscape: LandscapeKey,
     rules: Rules,
     characters: Spanned<Vec<CharacterRow>>,
+    #[serde(default = "no_rows")]
     crops: Spanned<Vec<CropRow>>,
+    #[serde(default = "no_rows")]
     buildings: Spanned<Vec<BuildingRow>>,
     theme: Option<theme::ThemeTable>,
     helping: Option<mechanics::HelpingTable>,
@@ -137,11 +140,28 @@ struct WorldFile {
     guards: Vec<logic::GuardRow>,
     calls: Option<logic::CallsTable>,
     boosts: Option<logic::BoostsTable>,
+    #[serde(default)]
+    buttons: Vec<page::ButtonRow>,
+    #[serde(default)]
+    facts: Vec<page::FactRow>,
     /// The read policies of shards, which are not part of the world.
     #[serde(default, rename = "reads")]
     _reads: IgnoredAny,
     #[serde(default, rename = "policies")]
     _policies: IgnoredAny,
+}
+
+fn no_rows<T>() -> Spanned<Vec<T>> {
+    Spanned::new(0..0, Vec::new())
+}
+
+#[derive(Clone, Copy, Default, Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum LandscapeKey {
+    #[default]
+    Hills,
+    Continents,
+    Flat,
 }
 
 #[derive(Deserialize)]
@@ -155,6 +175,8 @@ struct Rules {
     lapses_after: Option<Spanned<String>>,
     #[serde(default)]
     binds_starting_acorns: bool,
+    #[serde(default)]
+    disabled_verbs: Vec<Spanned<String>>,
 }
 
 #[derive(Deserialize)]
@@ -163,6 +185,7 @@ struct CharacterRow {
     name: Spanned<String>,
     glyph: Spanned<String>,
     about: Spanned<String>,
+    picture: Option<Spanned<String>>,
     #[serde(default)]
     effects: Option<Spanned<Percentages>>,
     thrives: Option<Spanned<mechanics::AffinityTable>>,
@@ -176,6 +199,7 @@ struct BuildingRow {
     name: Spanned<String>,
     glyph: Spanned<String>,
     about: Spanned<String>,
+    picture: Option<Spanned<String>>,
     #[serde(default)]
     effects: Option<Spanned<Percentages>>,
     #[serde(default)]
@@ -192,6 +216,7 @@ struct CropRow {
     name: Spanned<String>,
     glyph: Spanned<String>,
     about: Spanned<String>,
+    picture: Option<Spanned<String>>,
     ripens_after: Spanned<String>,
     yields: Spanned<u64>,
     tending: Spanned<u64>,
@@ -209,6 +234,9 @@ impl WorldFile {
         let starting_acorns = Acorns(number("starting_acorns", starting_acorns, 0, MAX_ACORNS)?);
         let fields_per_chunk = number("fields_per_chunk", fields_per_chunk, 1, MAX_FIELDS_PER_CHUNK)?;
         let max_price = Acorns(number("max_price", max_price, 1, MAX_ACORNS)?);
+        if self.characters.get_ref().is_empty() {
+            return Err(fault(&self.characters, format!("characters has 0 entries: 1 to {MAX_ENTRIES} are allowed")));
+        }
         table("characters", &self.characters, |entry| &entry.name)?;
         table("crops", &self.crops, |entry| &entry.name)?;
         table("buildings", &self.buildings, |entry| &entry.name)?;
@@ -223,11 +251,18 @@ impl WorldFile {
             buildings: self.buildings.get_ref().iter().map(BuildingRow::building).collect::<Result<_, _>>()?,
             mechanics: Mechanics::default(),
         })?;
-        let seed = WorldSeed::new(self.landscape, *self.seed.as_ref()).ok_or_else(|| {
-            let most = u32::MAX;
-            fault(&self.seed, format!("seed is {}, but with continents it is at most {most}", self.seed.as_ref()))
-        })?;
-        Ok(World { name: word("name", &self.name)?, seed, rules })
+        Ok(World { seed: self.seed()?, name: word("name", &self.name)?, rules })
+    }
+
+    fn seed(&self) -> Result<WorldSeed, Fault> {
+        let number = *self.seed.as_ref();
+        let (seed, landscape) = match self.landscape {
+            LandscapeKey::Hills => (WorldSeed::new(Landscape::Hills, number), "hills"),
+            LandscapeKey::Continents => (WorldSeed::new(Landscape::Continents, number), "continents"),
+            LandscapeKey::Flat => (u32::try_from(number).ok().map(WorldSeed::flat), "a flat landscape"),
+        };
+        let too_large = || format!("seed is {number}, but with {landscape} it is at most {}", u32::MAX);
+        seed.ok_or_else(|| fault(&self.seed, too_large()))
     }
 }
 
@@ -356,12 +391,12 @@ fn claimable(spanned: &Spanned<String>) -> Result<Terrain, Fault> {
     }
 }
 
-/// 1 to 64 entries, each with a name of its own.
+/// At most 64 entries, each with a name of its own.
 fn table<E>(what: &str, spanned: &Spanned<Vec<E>>, name: impl Fn(&E) -> &Spanned<String>) -> Result<(), Fault> {
     let entries = spanned.get_ref();
-    if entries.is_empty() || entries.len() > MAX_ENTRIES {
+    if entries.len() > MAX_ENTRIES {
         let at = entries.get(MAX_ENTRIES).map_or(spanned.span().start, |entry| name(entry).span().start);
-        let problem = format!("{what} has {} entries: 1 to {MAX_ENTRIES} are allowed", entries.len());
+        let problem = format!("{what} has {} entries: at most {MAX_ENTRIES} are allowed", entries.len());
         return Err(Fault { at, problem });
     }
     let mut seen = BTreeSet::new();

@@ -1,6 +1,7 @@
 //! What a world declares for a studio's own game: collections of documents, channels, rankings, guards, and the limits of calls and boosts. It needs feature level 4.
 
 use super::channels::ChannelRules;
+use super::page::PageRules;
 use super::rankings::{RankingName, RankingRules};
 use crate::document::Reader;
 use crate::{Acorns, Boost, CollectionName, Command, Holder, PlayerName, Rejection};
@@ -39,9 +40,18 @@ pub struct GameLogic {
     /// The rankings beside the built-in ones.
     #[serde(default)]
     pub rankings: Vec<RankingRules>,
+    /// Whether calls and timers may give a field to a player, or free it.
+    #[serde(default)]
+    pub may_give_land: bool,
+    /// The commands that the world does not have, from [`Command::guardable`].
+    #[serde(default)]
+    pub disabled_verbs: Vec<String>,
+    /// What the web page shows of the game.
+    #[serde(default)]
+    pub page: PageRules,
 }
 
-primitives::serialize_trailing!(GameLogic as "GameLogic" { collections, guards, max_call_grant; retries_conflicts, max_boost, channels, rankings });
+primitives::serialize_trailing!(GameLogic as "GameLogic" { collections, guards, max_call_grant; retries_conflicts, max_boost, channels, rankings, may_give_land, disabled_verbs, page });
 
 /// One kind of document. Each holder has at most one document of a collection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -117,6 +127,15 @@ impl GameLogic {
         *self == Self::default()
     }
 
+    pub(super) fn needs_level_7(&self) -> bool {
+        self.may_give_land || !self.disabled_verbs.is_empty() || self.page != PageRules::default()
+    }
+
+    /// What is left of it for a client of feature level 6.
+    pub(super) fn without_level_7(self) -> Self {
+        Self { may_give_land: false, disabled_verbs: Vec::new(), page: PageRules::default(), ..self }
+    }
+
     pub(super) fn needs_level_6(&self) -> bool {
         !self.channels.is_empty() || !self.rankings.is_empty()
     }
@@ -125,7 +144,7 @@ impl GameLogic {
     pub(super) fn without_level_6(mut self) -> Self {
         self.channels.clear();
         self.rankings.clear();
-        self
+        self.without_level_7()
     }
 
     /// What is left of it for a client of feature level 4.
@@ -162,6 +181,16 @@ impl GameLogic {
     /// The declared ranking of this name.
     pub fn ranking(&self, name: RankingName) -> Option<&RankingRules> {
         self.rankings.iter().find(|ranking| ranking.name == name)
+    }
+
+    /// Whether a command with this verdict may go on to the game's rules.
+    #[doc(hidden)]
+    #[inline]
+    pub fn admit(&self, command: &Command, verdict: Option<Verdict>) -> Result<(), Rejection> {
+        if self.disabled_verbs.iter().any(|verb| verb == command.word()) {
+            return Err(Rejection::VerbDisabled);
+        }
+        self.guard(command).map_or(Ok(()), |guard| guard.check(verdict))
     }
 
     /// The guard of a command.

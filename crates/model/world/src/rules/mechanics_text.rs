@@ -2,6 +2,7 @@
 
 use super::logic::{GameLogic, HolderKind};
 use super::mechanics::{FirstOrderTemplate, OrderTemplate};
+use super::page::PageRules;
 use super::render::{effects, quoted};
 use super::{CropId, Mechanics, RuleBook};
 use crate::EntryKind;
@@ -74,6 +75,9 @@ impl RuleBook {
         for (id, building) in required_buildings {
             set(&entry(EntryKind::Crop, id.0), "needs", quoted(self.entry_name(EntryKind::Building, building.0)));
         }
+        for (kind, id, file) in &logic.page.pictures {
+            set(&entry(*kind, *id), "picture", quoted(file));
+        }
         if let Some(theme) = theme {
             theme.title.iter().for_each(|title| set("theme", "title", quoted(title)));
             if let Some((one, many)) = &theme.currency {
@@ -130,10 +134,42 @@ impl RuleBook {
     }
 }
 
-fn describe_logic(
-    GameLogic { collections, guards, max_call_grant, retries_conflicts, max_boost, channels, rankings }: &GameLogic,
-    set: &mut impl FnMut(&str, &str, String),
-) {
+fn describe_panel(page: &PageRules, set: &mut impl FnMut(&str, &str, String)) {
+    for (number, button) in (1..).zip(&page.buttons) {
+        let owner = format!("buttons.{number}");
+        set(&owner, "label", quoted(&button.label));
+        set(&owner, "call", quoted(&button.call));
+        set(&owner, "on", list(button.on.iter().map(|on| quoted(on.word()))));
+        button.needs.iter().for_each(|collection| set(&owner, "needs", quoted(collection.as_str())));
+    }
+
+    for (number, fact) in (1..).zip(&page.facts) {
+        let owner = format!("facts.{number}");
+        set(&owner, "label", quoted(&fact.label));
+        set(&owner, "collection", quoted(fact.collection.as_str()));
+        set(&owner, "member", quoted(&fact.member));
+        set(&owner, "deadline", fact.is_deadline.to_string());
+    }
+}
+
+fn describe_logic(logic: &GameLogic, set: &mut impl FnMut(&str, &str, String)) {
+    let GameLogic {
+        collections,
+        guards,
+        max_call_grant,
+        retries_conflicts,
+        max_boost,
+        channels,
+        rankings,
+        may_give_land,
+        disabled_verbs,
+        page,
+    } = logic;
+    if !disabled_verbs.is_empty() {
+        set("rules", "disabled_verbs", list(disabled_verbs.iter().map(|verb| quoted(verb))));
+    }
+    describe_panel(page, set);
+
     for collection in collections {
         let owner = format!("collections.{}", collection.name);
         set(&owner, "name", quoted(collection.name.as_str()));
@@ -181,6 +217,9 @@ fn describe_logic(
     }
     if *retries_conflicts {
         set("calls", "retry_conflicts", true.to_string());
+    }
+    if *may_give_land {
+        set("calls", "may_give_land", true.to_string());
     }
     if !max_boost.is_empty() {
         set("boosts", "max_ripening", max_boost.ripening.to_string());

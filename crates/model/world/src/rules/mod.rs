@@ -10,6 +10,7 @@ pub mod file;
 pub mod logic;
 pub mod mechanics;
 mod mechanics_text;
+pub mod page;
 pub mod rankings;
 mod render;
 pub mod succession;
@@ -140,7 +141,7 @@ pub struct RuleBook {
 
 /// A name that is not in its table.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("there is no {kind} called '{name}': choose one of {}", .known.join(", "))]
+#[error("there is no {kind} called '{name}': {}", if .known.is_empty() { "this world has none".to_owned() } else { format!("choose one of {}", .known.join(", ")) })]
 pub struct NoSuchEntry {
     /// Which table was searched.
     pub kind: EntryKind,
@@ -153,7 +154,9 @@ pub struct NoSuchEntry {
 impl RuleBook {
     /// The feature level that a program must read to decode these rules.
     pub fn since(&self) -> FeatureLevel {
-        if self.mechanics.logic.needs_level_6() {
+        if self.mechanics.logic.needs_level_7() {
+            FeatureLevel::SEVENTH
+        } else if self.mechanics.logic.needs_level_6() {
             FeatureLevel::SIXTH
         } else if self.mechanics.logic != self.mechanics.logic.without_level_5() {
             FeatureLevel::FIFTH
@@ -178,6 +181,8 @@ impl RuleBook {
             self.mechanics.logic = self.mechanics.logic.without_level_5();
         } else if level < FeatureLevel::SIXTH {
             self.mechanics.logic = self.mechanics.logic.without_level_6();
+        } else if level < FeatureLevel::SEVENTH {
+            self.mechanics.logic = self.mechanics.logic.without_level_7();
         }
         self
     }

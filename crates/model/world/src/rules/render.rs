@@ -12,6 +12,7 @@ impl Display for World {
         let (rules, seed, mut settings) = (&self.rules, self.seed.0, self.rules.settings());
         writeln!(f, "name = {}", quoted(&self.name))?;
         match self.seed.landscape() {
+            _ if self.seed.is_flat() => writeln!(f, "seed = {}\nlandscape = \"flat\"", seed & u64::from(u32::MAX))?,
             Landscape::Hills => writeln!(f, "seed = {seed}\nlandscape = \"hills\"")?,
             Landscape::Continents => writeln!(f, "seed = {}\nlandscape = \"continents\"", seed & u64::from(u32::MAX))?,
         }
@@ -79,7 +80,7 @@ mod tests {
     fn a_rendered_world_parses_to_the_same_world() {
         let mut world = World::ice_age().without_mechanics();
         world.rules.crops[0].about = r#"A "hardy" crop, isn't it? \ [[crops]]"#.to_owned();
-        for seed in [world.seed, WorldSeed(7)] {
+        for seed in [world.seed, WorldSeed(7), WorldSeed::flat(7)] {
             world.seed = seed;
             assert_eq!(World::parse("rendered", &world.to_string()).as_ref(), Ok(&world));
         }

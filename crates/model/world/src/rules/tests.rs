@@ -118,7 +118,7 @@ fn a_table_has_at_most_64_entries() {
     let with = |more: u32| SMALL.to_owned() + &(0..more).map(entry).collect::<String>();
     World::parse("w.toml", &with(62)).unwrap();
     let error = World::parse("w.toml", &with(63)).unwrap_err().to_string();
-    assert!(error.ends_with("buildings has 65 entries: 1 to 64 are allowed"), "{error}");
+    assert!(error.ends_with("buildings has 65 entries: at most 64 are allowed"), "{error}");
 }
 
 #[test]

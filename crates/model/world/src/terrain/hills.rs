@@ -41,6 +41,12 @@ impl Hills {
         if height(&self.water, x, y) < 19_500 - (highland >> 3) {
             return Terrain::Lake;
         }
+        self.ground(x, y)
+    }
+
+    /// The terrain where there is neither rock nor lake.
+    #[inline]
+    pub(super) fn ground(&self, x: u32, y: u32) -> Terrain {
         let lie = height(&self.warmth, x, y);
         match lie - (lie >> 3) + latitude(y) {
             0..28_500 => Terrain::Ice,

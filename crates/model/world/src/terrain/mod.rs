@@ -71,6 +71,7 @@ pub struct TerrainMap(Shape);
 #[derive(Clone, Copy, Debug)]
 enum Shape {
     Hills(Hills),
+    Flat(Hills),
     Continents(Continents),
 }
 
@@ -78,6 +79,7 @@ impl TerrainMap {
     /// The terrain that grows from `seed`.
     pub fn new(seed: WorldSeed) -> Self {
         Self(match seed.landscape() {
+            Landscape::Hills if seed.is_flat() => Shape::Flat(Hills::new(seed)),
             Landscape::Hills => Shape::Hills(Hills::new(seed)),
             Landscape::Continents => Shape::Continents(Continents::new(seed)),
         })
@@ -87,6 +89,7 @@ impl TerrainMap {
     pub fn at(&self, field: FieldId) -> Terrain {
         match &self.0 {
             Shape::Hills(hills) => hills.at(field.x(), field.y()),
+            Shape::Flat(hills) => hills.ground(field.x(), field.y()),
             Shape::Continents(continents) => continents.at(field.x(), field.y()),
         }
     }
@@ -115,6 +118,11 @@ mod tests {
             }
         }
         counts
+    }
+
+    #[test]
+    fn a_flat_world_has_all_four_grounds_and_no_lake_or_rock() {
+        assert_eq!(census(WorldSeed::flat(7)).map(|count| count > 0), Terrain::ALL.map(Terrain::claimable));
     }
 
     #[test]

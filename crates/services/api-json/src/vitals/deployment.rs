@@ -124,6 +124,8 @@ impl Views<'_> {
                 ProcessFault::DiskStalled => (format!("the disk of {about} is stalled"), "A slow disk"),
                 ProcessFault::DiskFull => (format!("the disk of {about} is full"), "The disk is full"),
                 ProcessFault::CutOff => (format!("a link of {about} is cut or keeps failing"), "A partition"),
+                ProcessFault::TimersOverdue => (format!("timers are overdue on {about}"), "Timers do not fire"),
+                ProcessFault::TimersHeld => (format!("a restore holds the timers on {about}"), "Timers do not fire"),
                 ProcessFault::RetentionDelayed => {
                     ("the history's database keeps expired events".to_owned(), "Retention is delayed")
                 }

@@ -56,6 +56,7 @@ pub(super) fn load_pending(world: &mut Replay) -> Result<(), Error> {
         | LazyPage::Journal(_)
         | LazyPage::Documents(_)
         | LazyPage::Shared(_)
+        | LazyPage::Timers(_)
         | LazyPage::Lines(_) => None,
     };
     let players: BTreeSet<PlayerName> = rows.iter().filter_map(player_of).collect();

@@ -121,6 +121,7 @@ mod tests {
             log: None,
             allow_origins: vec!["*".to_owned()],
             game_server: None,
+            pictures: None,
             certificate: None,
             commands_per_s: 2,
             is_command_rate_set: true,

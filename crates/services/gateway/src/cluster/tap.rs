@@ -15,7 +15,7 @@ use wire::accounts::TokenAsk;
 use wire::audit::{AuditReport, Sample};
 use wire::{AnswerBody, Refusal};
 use world::access::AccessRecord;
-use world::{Account, FeatureLevel, PlayerName};
+use world::{Account, Bucket, FeatureLevel, Millis, PlayerName};
 
 /// How many requests may wait for the gateway.
 const MAX_QUEUED_REQUESTS: usize = 1_024;
@@ -25,6 +25,8 @@ pub const MAX_RUNNING_REQUESTS: usize = 256;
 const MAX_QUEUED_NOTES: usize = 16_384;
 /// How many samples may wait for the auditor. The queue is short, because an old sample distorts the time to converge.
 const MAX_QUEUED_SAMPLES: usize = 16;
+/// How many alarms may wait. An alarm that is dropped is repeated.
+const MAX_QUEUED_ALARMS: usize = 4_096;
 
 /// A request from the node to its gateway, which can reach any shard and sign players' tokens.
 #[derive(Debug)]
@@ -68,6 +70,7 @@ pub struct Tap {
     pub(crate) access_watchers: Arc<AccessWatchers>,
     pub(crate) gate_expiry: watch::Receiver<Option<boot_time::Instant>>,
     pub(crate) leads_directory: watch::Receiver<bool>,
+    pub(crate) alarms: mpsc::Receiver<(Bucket, Millis)>,
     pub(crate) samples: mpsc::Receiver<Box<Sample>>,
     pub(crate) auditor: Arc<SharedAuditor>,
     pub(crate) game_server: Arc<GameServerHealth>,
@@ -88,6 +91,7 @@ pub struct NodeTap {
     access_watchers: Arc<AccessWatchers>,
     gate_expiry: watch::Sender<Option<boot_time::Instant>>,
     leads_directory: watch::Sender<bool>,
+    alarms: mpsc::Sender<(Bucket, Millis)>,
     samples: mpsc::Sender<Box<Sample>>,
     auditor: Arc<SharedAuditor>,
     game_server: Arc<GameServerHealth>,
@@ -98,6 +102,7 @@ pub struct NodeTap {
 /// Creates the channel, and the auditor for a cluster whose clocks drift by at most `drift_ppm`.
 pub fn tap(drift_ppm: u64) -> (Tap, NodeTap) {
     let (samples_tx, samples) = mpsc::channel(MAX_QUEUED_SAMPLES);
+    let (alarms_tx, alarms) = mpsc::channel(MAX_QUEUED_ALARMS);
     let auditor = Arc::new(SharedAuditor::new(drift_ppm));
     let game_server = Arc::<GameServerHealth>::default();
     let online = Arc::<OnlinePlayers>::default();
@@ -122,6 +127,7 @@ pub fn tap(drift_ppm: u64) -> (Tap, NodeTap) {
             access_watchers: access_watchers.clone(),
             gate_expiry,
             leads_directory,
+            alarms,
             samples,
             auditor: auditor.clone(),
             game_server: game_server.clone(),
@@ -139,6 +145,7 @@ pub fn tap(drift_ppm: u64) -> (Tap, NodeTap) {
             access_watchers,
             gate_expiry: gate_expiry_tx,
             leads_directory: leads_directory_tx,
+            alarms: alarms_tx,
             samples: samples_tx,
             auditor,
             game_server,
@@ -159,6 +166,11 @@ impl NodeTap {
     /// Passes a sample to the auditor, or drops it if the auditor is busy.
     pub fn audit(&self, sample: Box<Sample>) {
         let _ = self.samples.try_send(sample);
+    }
+
+    /// Reports that timers are due at `time` in the shard of `bucket`, which the node leads.
+    pub fn timers_due(&self, bucket: Bucket, time: Millis) {
+        let _ = self.alarms.try_send((bucket, time));
     }
 
     /// Why the latest call or guard has had no valid answer.

@@ -7,6 +7,7 @@
 //! | `pages` | the embedded web pages |
 //! | `health`, `metrics` | `/healthz`, `/readyz` and `/metrics` |
 //! | `operator_auth` | restricts routes to operators |
+//! | `pictures` | the pictures that the world file names |
 //! | `dispatch` | what precedes every route: CORS, the rate limit, load shedding |
 //! | `metering` | charges reads by the size of their answers |
 //! | `middleware`, `compression_cache` | the settings of CORS and compression; bodies that are compressed once |
@@ -20,6 +21,7 @@ pub mod metrics;
 pub mod middleware;
 pub mod operator_auth;
 mod pages;
+mod pictures;
 pub mod socket;
 
 use crate::player_meters::{PlayerMeters, RequestOutcome};
@@ -59,6 +61,7 @@ impl Routes {
     pub fn service(&self, listener: Listener) -> Service {
         let operators = &self.api.operators;
         let api = api::routes(self.api.clone())
+            .merge(pictures::routes(self.sockets.settings.clone()))
             .layer(from_fn_with_state(self.api.limits.clone(), metering::charge))
             .merge(socket::routes(self.sockets.clone()));
         let health = health::routes(self.dispatcher.readiness.clone())

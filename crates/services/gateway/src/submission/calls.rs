@@ -1,13 +1,11 @@
 //! Makes a player's call: gives [its protocol](gateway_proto::calls) the game server and the player's limits.
 
-use super::guards::Decided;
 use crate::cluster::process::Process;
-use crate::game_server::{Failure, RequestKind, shortened};
+use crate::game_server::{Failure, Origin, RequestKind, Topic, shortened};
 use crate::protocol::problem::{Kind, Problem};
 use crate::submission::http_commands::HttpCommands;
 use api_json::{JsonValue, escapes};
 use client::{Client, Error, Reply};
-use futures_util::TryFutureExt;
 use futures_util::future::BoxFuture;
 use gateway_proto::calls::{self, Ended};
 use gateway_proto::keys::for_key;
@@ -18,18 +16,37 @@ use wire::CheerCounts;
 use world::change::MAX_RESULT_BYTES;
 use world::{CallAnswer, Change, Json, PlayerName, RuleBook};
 
-/// What the game server gets.
-#[derive(Serialize)]
-#[serde(tag = "type", rename = "call")]
+/// A player's call.
 pub struct Call<'a> {
     pub name: &'a str,
     pub player: PlayerName,
     pub arguments: JsonValue,
 }
 
+/// What the game server gets.
+#[derive(Serialize)]
+#[serde(tag = "type", rename = "call")]
+struct Question<'a> {
+    name: &'a str,
+    player: PlayerName,
+    arguments: &'a JsonValue,
+    #[serde(flatten)]
+    origin: Origin,
+}
+
+/// How a call has ended.
+pub struct Called {
+    pub result: Result<Reply, Error>,
+    /// What the game server tells the player.
+    pub message: Option<String>,
+    /// The counter for which the change was rejected.
+    pub counter: Option<String>,
+}
+
+/// The game server's answer to a call or a timer.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Answer {
+pub struct Answer {
     result: Option<JsonValue>,
     change: Option<api_json::Change>,
     refuse: Option<String>,
@@ -37,7 +54,7 @@ struct Answer {
 
 impl Answer {
     /// The answer for the log, and the text of a refusal.
-    fn check(self, rules: &RuleBook) -> Result<(CallAnswer, Option<String>), String> {
+    pub fn check(self, rules: &RuleBook) -> Result<(CallAnswer, Option<String>), String> {
         // Go writes the members that were not set: an empty text, and an empty change.
         let is_done = self.result.is_some() || self.change.is_some();
         let refusal = self.refuse.filter(|text| !text.is_empty() || !is_done);
@@ -62,7 +79,7 @@ impl Answer {
 }
 
 /// Makes the call, which takes effect once for its `Idempotency-Key`.
-pub async fn make(http_commands: &HttpCommands, call: &Call<'_>, key: Option<&str>) -> Result<Decided, Problem> {
+pub async fn make(http_commands: &HttpCommands, call: &Call<'_>, key: Option<&str>) -> Result<Called, Problem> {
     let process = Process { cluster: &http_commands.cluster, client: http_commands.cluster.client()? };
     let (client, rules) = (&process.client, &process.client.rules());
     let fingerprint = format!("call {} {}", call.name, call.arguments.0.as_str());
@@ -72,9 +89,14 @@ pub async fn make(http_commands: &HttpCommands, call: &Call<'_>, key: Option<&st
     let caller = Caller { http_commands, client, rules, call, key, charged: AtomicUsize::new(1) };
     let retries_conflicts = rules.mechanics.logic.retries_conflicts;
     let call = calls::Call { name: call.name, player: call.player, given, retries_conflicts };
-    let Ended { result, message } = calls::make(&process, &caller, call).await?;
+    let Ended { result, message, rejected } = calls::make(&process, &caller, call).await?;
     let reply = |(outcome, receipts)| Reply::new(outcome, receipts, CheerCounts::NONE);
-    Ok(Decided { result: result.map_err(Error::from).and_then(reply), message })
+    let result = result.map_err(Error::from).and_then(reply);
+    let counter = match (&result, rejected) {
+        (Err(error), Some(change)) => client.rejected_counter(call.player, &change, error).await,
+        _ => None,
+    };
+    Ok(Called { result, message, counter })
 }
 
 struct Caller<'a> {
@@ -97,10 +119,17 @@ impl calls::Caller<Problem> for Caller<'_> {
     }
 
     fn ask(&self, id: u128) -> BoxFuture<'_, Result<calls::Answer, Problem>> {
-        let check = |answer: Answer| answer.check(self.rules);
-        Box::pin(
-            self.http_commands.game_server.ask(RequestKind::Call, self.call.player, id, self.call, check).err_into(),
-        )
+        Box::pin(async move {
+            let Call { name, player, ref arguments } = *self.call;
+            let origin = Origin::new(&self.http_commands.cluster, self.client.time());
+            let (topic, question) =
+                (Topic { kind: RequestKind::Call, name, player }, Question { name, player, arguments, origin });
+            Ok(self
+                .http_commands
+                .game_server
+                .ask(topic, id, &question, |answer: Answer| answer.check(self.rules))
+                .await?)
+        })
     }
 
     /// Every replica keeps the result for ten minutes, so a large one counts against the player's rate like large arguments.

@@ -2,7 +2,7 @@
 //!
 //! A refused command is submitted too. Only its shard knows whether it is the retry of a command that has taken effect.
 
-use crate::game_server::{GameServer, RequestKind, parse, shortened};
+use crate::game_server::{GameServer, RequestKind, Topic, parse, shortened};
 use client::{Error, Player, Reply, Submission};
 use futures_util::future::{FutureExt, join_all};
 use serde::{Deserialize, Serialize};
@@ -149,12 +149,9 @@ async fn consult(server: &GameServer, rules: &RuleBook, player: &Player, command
 
 /// Returns one ruling for each question.
 async fn ask(server: &GameServer, guard: &Guard, player: PlayerName, questions: &[Question]) -> Vec<Ruling> {
-    let id = || fastrand::u128(..);
+    let (id, topic) = (|| fastrand::u128(..), Topic { kind: RequestKind::Guard, name: &guard.verb, player });
     if !guard.is_batched {
-        let asked: Vec<_> = questions
-            .iter()
-            .map(|question| server.ask(RequestKind::Guard, player, id(), question, Answer::check))
-            .collect();
+        let asked: Vec<_> = questions.iter().map(|question| server.ask(topic, id(), question, Answer::check)).collect();
         return join_all(asked).await.into_iter().map(|answer| answer.unwrap_or_else(|_| Ruling::silent())).collect();
     }
 
@@ -168,7 +165,7 @@ async fn ask(server: &GameServer, guard: &Guard, player: PlayerName, questions: 
             .map(|verdict| parse(verdict.get().as_bytes()).and_then(Answer::check).unwrap_or_else(|_| Ruling::silent()))
             .collect())
     };
-    let answer = server.ask(RequestKind::Guard, player, id(), &Questions { commands: questions }, check).await;
+    let answer = server.ask(topic, id(), &Questions { commands: questions }, check).await;
     answer.unwrap_or_else(|_| vec![Ruling::silent(); questions.len()])
 }
 

@@ -67,6 +67,7 @@ impl Gateways {
             addrs.push(public.local_addr().unwrap());
             let (live_in, live) = watch::channel(ReloadableSettings {
                 game_server: None,
+                pictures: None,
                 certificate: None,
                 commands_per_s: 1_000,
                 is_command_rate_set: true,

@@ -77,6 +77,7 @@ impl Node {
                 pending.access.extend(records);
                 pending.access_len = self.host.access().len();
             }
+            Effect::TimersDue(bucket, time) => self.tap.timers_due(bucket, time),
             Effect::Audit(sample) => self.tap.audit(sample),
             Effect::TrustDisk => {
                 tracing::info!(data = %self.data.path.display(), "this data was copied, and is the newest: no other node knows of more");

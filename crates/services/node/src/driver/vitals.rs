@@ -39,6 +39,7 @@ impl Node {
             faults: game_server
                 .into_iter()
                 .chain(disk)
+                .chain(self.host.timer_faults(now))
                 .chain(self.memory.faults(self.tap.scarcity()))
                 .chain(self.live.faults())
                 .collect(),

@@ -70,7 +70,11 @@ pub fn describe() {
         Unit::Seconds,
         "Time that the game server takes for a call or a guard"
     );
-    describe_counter!("icefarm_game_server_failures_total", Unit::Count, "Calls and guards without a valid answer");
+    describe_counter!(
+        "icefarm_game_server_failures_total",
+        Unit::Count,
+        "Calls, timers and guards without a valid answer"
+    );
     describe_histogram!(
         "icefarm_gateway_delivery_seconds",
         Unit::Seconds,

@@ -55,8 +55,13 @@ impl Cluster {
         match (&pending.operation, success) {
             (Operation::Change(sent), _) => {
                 let Some(answer) = answer_of(success) else { return };
-                let has_lost =
-                    matches!(answer, Err(Rejection::Busy { .. } | Rejection::Retry | Rejection::StaleVersion { .. }));
+                let has_lost = matches!(
+                    answer,
+                    Err(Rejection::Busy { .. }
+                        | Rejection::Retry
+                        | Rejection::RetryAfterLock
+                        | Rejection::StaleVersion { .. })
+                );
                 self.stats.contended_changes += u64::from(has_lost);
                 self.oracle.on_changed(sent.id, answer);
             }

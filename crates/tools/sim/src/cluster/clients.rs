@@ -73,6 +73,7 @@ impl Cluster {
             | Operation::SlaRead(..)
             | Operation::ReadCheers(..)
             | Operation::Deliver(_)
+            | Operation::Timer(_)
             | Operation::Channel(_) => {}
         }
         player.wait_for(op, operation, invocation, probed_shard);
@@ -122,6 +123,9 @@ impl Cluster {
         }
         if self.plan.features.changes {
             self.play_changes(number);
+        }
+        if self.plan.features.timers {
+            self.play_timers(number);
         }
         if self.plan.features.channels {
             self.play_channels(number);
@@ -216,6 +220,7 @@ impl Cluster {
             self.check_cheers(number, &pending.operation, success, &details);
             self.check_action(&pending.operation, success);
             self.check_change(&pending, success);
+            self.answer_timers(&pending, success);
             self.check_post(number, &pending.operation, success);
         }
         match &result {
@@ -278,7 +283,11 @@ impl Cluster {
         match pending.operation.clone() {
             // A cheer that has failed may still be counted, but need not be.
             Operation::Cheer(_) => self.stats.failed_cheers += 1,
-            Operation::Action(_) | Operation::Deliver(_) | Operation::Change(_) | Operation::Channel(_) => {
+            Operation::Action(_)
+            | Operation::Deliver(_)
+            | Operation::Change(_)
+            | Operation::Channel(_)
+            | Operation::Timer(_) => {
                 self.stats.failed_actions += 1;
             }
             Operation::Read(..) | Operation::SlaRead(..) | Operation::ReadCheers(..) => {
@@ -493,6 +502,7 @@ fn field_ops(player: PlayerName, operation: Operation, in_commons: bool) -> Vec<
         | Operation::Deliver(_)
         | Operation::Change(_)
         | Operation::Channel(_)
+        | Operation::Timer(_)
         | Operation::ReadCheers(..) => Vec::new(),
     }
 }

@@ -197,7 +197,8 @@ impl Cluster {
                     | land::LazyPage::Inbox(..)
                     | land::LazyPage::Documents(_)
                     | land::LazyPage::Shared(_)
-                    | land::LazyPage::Lines(_) => {
+                    | land::LazyPage::Lines(_)
+                    | land::LazyPage::Timers(_) => {
                         self.stats.row_loads += 1;
                     }
                 }

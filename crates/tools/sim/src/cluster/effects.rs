@@ -76,6 +76,7 @@ impl Cluster {
                     queue.schedule(machine.disk().file_time(time, random), Event::OutboxDone(node, generation, cheers));
                 }
                 Effect::StoreAccess(records) => machine.store_access(records),
+                Effect::TimersDue(bucket, time) => self.follow_alarm(bucket, time),
                 Effect::Audit(sample) => self.audit(node, *sample),
                 Effect::Diverged(shard, slot, other) => {
                     self.oracle.report(

@@ -175,7 +175,7 @@ impl Cluster {
     /// Must precede each poll of the tools.
     pub(super) fn prepare_feed(&mut self) {
         if let Some(service) = self.feed.as_ref().filter(|service| !service.feed.has_base()) {
-            service.touched.replace(self.oracle.touched_fields().collect());
+            service.touched.replace(self.oracle.published_fields().collect());
         }
     }
 

@@ -325,7 +325,11 @@ impl Cluster {
         let replica = machine.replica(shard);
         let land = replica.and_then(|replica| replica.state().game().map(shard::game::Game::land));
         let mut land = land.ok_or_else(|| format!("{node} has no land of shard {shard}"))?.clone();
-        let rows = self.oracle.players().flat_map(|player| [LazyPage::Activity(player), LazyPage::Documents(player)]);
+        let timers = |player| LazyPage::Timers(world::timer::TimersId::of(crate::test_world::SEED, &player));
+        let rows = self
+            .oracle
+            .players()
+            .flat_map(|player| [LazyPage::Activity(player), LazyPage::Documents(player), timers(player)]);
         let chests =
             crate::test_world::guilds().map(|key| LazyPage::of_document(key.into(), crate::test_world::chest()));
         let channels = if self.plan.features.channels { self.channels() } else { Vec::new() };

@@ -6,7 +6,7 @@
 use super::{Invocation, Oracle};
 use crate::clock::Time;
 use crate::player::StudioChange;
-use crate::test_world::{COUNTER, collection_on, counters_on};
+use crate::test_world::{COUNTER, collection_on, counters_on, deed, diary};
 use std::collections::BTreeMap;
 use wire::history::RankingEntry;
 use world::{Changed, Document, FieldId, Holder, PlayerName, Rejection, WorldEvent, counters};
@@ -130,7 +130,7 @@ impl ChangeHistory {
         };
         let is_true = |answer: &&Result<Changed, Rejection>| match answer {
             Ok(changed) => !writes.is_empty() && versions == of_ids(changed),
-            Err(Rejection::Retry) => writes.is_empty() && sent.may_retry,
+            Err(Rejection::Retry | Rejection::RetryAfterLock) => writes.is_empty() && sent.may_retry,
             Err(why) if why.is_conflict() && sent.may_retry => false,
             // Another attempt with the same key may succeed.
             Err(why) => writes.is_empty() || sent.is_keyed && why.is_transient(),
@@ -189,7 +189,10 @@ impl Oracle {
     /// Follows the events of a slot.
     pub(super) fn follow_documents(&mut self, time: Time, events: &[WorldEvent]) {
         for event in events {
-            let Some(document) = &event.document else { continue };
+            let Some(document) = event.document.as_ref().filter(|it| ![diary(), deed()].contains(&it.collection))
+            else {
+                continue;
+            };
             match self.changes.follow(time, event.player, document) {
                 Ok(Some(sent)) => self.balances.changed(sent.player, &sent.change),
                 Ok(None) => self.stats.ended_documents += u64::from(document.value.is_none()),

@@ -46,6 +46,11 @@ impl Oracle {
         }
     }
 
+    /// The fields whose states the feed must have, in its base or in its events.
+    pub fn published_fields(&self) -> impl Iterator<Item = FieldId> {
+        self.touched_fields().chain(self.timers.fields())
+    }
+
     fn differing_field(&self, base: &Base, events: &[&WorldEvent], lands: &Lands) -> Option<String> {
         let mut fields: BTreeMap<FieldId, &FieldView> =
             base.fields.iter().map(|(field, view)| (*field, view)).collect();
@@ -56,7 +61,7 @@ impl Oracle {
                 return Some(format!("{state:?} follows version {before}"));
             }
         }
-        self.touched_fields().find_map(|field| {
+        self.published_fields().find_map(|field| {
             let actual = lands.get(&self.shard_of(field))?.first()?.1.field(field);
             let is_same = fields.get(&field).map_or(actual.owner.is_none(), |view| {
                 **view == actual

@@ -20,7 +20,12 @@ pub type Lands = BTreeMap<ShardId, Vec<(NodeId, Land)>>;
 impl Oracle {
     /// The chunks in which players have done anything.
     pub fn touched_chunks(&self) -> BTreeSet<ChunkId> {
-        self.touched_fields().chain(self.cheers.fields()).chain(self.changes.fields()).map(FieldId::chunk).collect()
+        self.touched_fields()
+            .chain(self.cheers.fields())
+            .chain(self.changes.fields())
+            .chain(self.timers.fields())
+            .map(FieldId::chunk)
+            .collect()
     }
 
     /// The players of the run.
@@ -60,6 +65,7 @@ impl Oracle {
             return self.check_recovered(time, &firsts, &survived);
         }
         self.check_final_changes(time);
+        self.check_final_timers(time, &firsts);
         match audit(&firsts) {
             Err(imbalance) => self.report(time, "conservation", imbalance),
             Ok(totals) => {

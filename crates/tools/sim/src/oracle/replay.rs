@@ -164,7 +164,8 @@ impl Oracle {
                 | Event::RecordChanged(_) => {}
             }
         }
-        let due = shadow.take_due();
+        let (due, log_time) = (shadow.take_due(), shadow.log_time());
+        self.follow_timers(time, log_time, &recorded);
         self.follow_documents(time, &recorded);
         self.check_commons(time, shard, &batch, recorded);
         for (command, outcome) in outcomes {

@@ -174,6 +174,7 @@ impl Plan {
         plan.features.changes = !large && (seed % 5 < 2 || is_ranked) && plan.releases == Releases::Newest;
         plan.features.channels = plan.features.changes && seed % 7 >= 2;
         plan.features.economy = plan.features.changes && seed % 7 >= 3;
+        plan.features.timers = plan.features.changes && seed % 3 == 1;
         plan.features.support = plan.features.actions && !seed.is_multiple_of(3) && plan.releases == Releases::Newest;
         plan.features.pruning = plan.features.actions && seed % 2 == 1 && plan.releases == Releases::Newest;
         plan

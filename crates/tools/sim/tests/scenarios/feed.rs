@@ -209,3 +209,8 @@ fn a_round_asks_each_node_once_however_many_shards_have_changed() {
 fn a_declared_ranking_is_exact_as_soon_as_the_base_after_a_gap_is_loaded() {
     assert_eq!(sim::run::run(Plan::of_seed(7_303_553), false).failure, None);
 }
+
+#[test]
+fn a_base_has_the_fields_that_timers_have_given() {
+    assert_eq!(sim::run::run(Plan::of_seed(7_431_268), false).failure, None);
+}

@@ -247,3 +247,23 @@ fn an_addition_that_counts_twice_and_a_payment_that_is_not_made_are_detected() {
         });
     }
 }
+
+#[test]
+fn a_timer_that_is_doubled_or_lost_and_a_gift_that_is_not_made_are_detected() {
+    for sabotage in [Sabotage::UnguardedTimers, Sabotage::LostTimers, Sabotage::LostGifts] {
+        assert_detected(&["timers"], 5, sabotage, |plan| (plan.features.changes, plan.features.timers) = (true, true));
+    }
+}
+
+#[test]
+fn the_same_seeds_without_sabotage_fire_timers_and_give_fields() {
+    let reports = (1..=5).map(|seed| {
+        let plan =
+            Plan::of_seed(seed).plain().with(|plan| (plan.features.changes, plan.features.timers) = (true, true));
+        let report = run(plan, false);
+        assert_eq!(report.failure, None);
+        (report.stats.fired_timers, report.stats.given_fields)
+    });
+    let (fired, given) = reports.fold((0, 0), |sums, it| (sums.0 + it.0, sums.1 + it.1));
+    assert!(fired >= 20 && given >= 20, "{fired} timers have fired, and {given} fields were given");
+}

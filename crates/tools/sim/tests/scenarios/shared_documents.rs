@@ -100,7 +100,7 @@ fn two_players_who_give_to_each_other_at_once_do_not_deadlock() {
     hold(&mut cluster, |_| false);
 
     for ((from, _), op) in gifts.into_iter().zip(ops) {
-        assert_eq!(answer(&mut cluster, from, op), Err(Rejection::Retry));
+        assert_eq!(answer(&mut cluster, from, op), Err(Rejection::RetryAfterLock));
     }
     for (from, to) in gifts {
         make_call(&mut cluster, from, to).unwrap();

@@ -11,6 +11,7 @@ use std::fmt::Debug;
 use wire::client::ActionCall;
 use wire::{ClientId, Envelope, Order, RequestNo, Ticket};
 use world::channel::{ChannelAddress, ChannelHolder, LineId, Post};
+use world::timer::{Firing, Schedule, Timer, TimerAnswer, TimerEdit, TimersId};
 use world::{
     Acorns, Bargain, Bucket, Change, CharacterId, Cheer, CollectionName, Command, CropId, DocumentKey, Edit,
     FeatureLevel, FieldId, Goods, Holder, Json, KeyHash, Millis, PlayerName, SharedId, TradeState, World,
@@ -88,7 +89,7 @@ impl Workload {
             Command::Edit(Box::new(Change::on(holder, edit)))
         };
 
-        Some(match self.dice.below(32) {
+        Some(match self.dice.below(35) {
             0 => self.command(anybody, Command::Register),
             1..4 => self.command(anybody, Command::Claim { field, character: CharacterId(0) }),
             4 | 5 => self.command(owner, Command::Plant { field, crop: CropId(0) }),
@@ -137,6 +138,17 @@ impl Workload {
                     1 => self.action(Action::Post(post)),
                     _ => self.command(anybody, Command::Post(post)),
                 }
+            }
+            30 | 31 => {
+                let mut change = Change::default();
+                let name = (number % 3).to_string().parse().unwrap();
+                change.timers.push(TimerEdit::set(name, Schedule::In(1_000 * number), Json::null()));
+                self.action(Action::Change(Some(anybody), Box::new(change)))
+            }
+            32 => {
+                let Timer { player, name, version, .. } = land.timers().due(self.now, None).ok()?.0.pop()?;
+                let answer = if number < 20 { TimerAnswer::Missing } else { TimerAnswer::Refused };
+                self.action(Action::FireTimer(player, Box::new(Firing { name, version, answer })))
             }
             _ => self.dice.pick(&self.sent)?.clone(),
         })
@@ -214,6 +226,7 @@ pub fn observe(state: &State) -> impl Debug + PartialEq + use<> {
         land.accounts().payments().collect::<Vec<_>>(),
         land.parts().activities.errands_after(None).collect::<Vec<_>>(),
         land.fields().lapsed().collect::<Vec<_>>(),
+        (land.timers().due(Millis(u64::MAX), None), land.parts().timers.oldest().map(|(since, _)| since)),
         land.documents().list_documents(
             SharedId { collection: chest(), hash: KeyHash::default() },
             9,
@@ -234,7 +247,9 @@ pub fn observed_rows() -> impl Iterator<Item = LazyPage> {
     PLAYERS
         .map(named)
         .into_iter()
-        .flat_map(|player| [LazyPage::Activity(player), LazyPage::Documents(player)])
+        .flat_map(|player| {
+            [LazyPage::Activity(player), LazyPage::Documents(player), LazyPage::Timers(TimersId::of(SEED, &player))]
+        })
         .chain(chests)
 }
 

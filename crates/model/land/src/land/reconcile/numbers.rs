@@ -48,7 +48,8 @@ impl<F: Fn(PlayerName) -> bool> UsedNumbers<F> {
             | LazyPage::Journal(_)
             | LazyPage::Documents(_)
             | LazyPage::Shared(_)
-            | LazyPage::Lines(_) => {}
+            | LazyPage::Lines(_)
+            | LazyPage::Timers(_) => {}
         }
         Ok(())
     }

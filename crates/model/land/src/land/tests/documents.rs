@@ -11,7 +11,9 @@ use world::rules::logic::Verdict;
 use world::{CallAnswer, Change, CollectionName, Edit, FieldPart, Holder, Json, World};
 
 mod economy;
+mod handovers;
 mod shared;
+mod timers;
 
 const LOGIC: &str = "
     collections = [

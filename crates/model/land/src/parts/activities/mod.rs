@@ -21,7 +21,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 use trade_book::TradeBook;
-use world::{Acorns, Edit, ErrandId, Json, Millis, PlayerName, TradeId};
+use world::{Acorns, Edit, ErrandId, Json, Millis, PlayerName, TimerEdit, TimerName, TradeId};
 
 /// A player with this many pending errands can begin no more commands.
 pub const MAX_PENDING: u32 = 256;
@@ -69,9 +69,18 @@ pub struct PreparedChange {
     /// What has caused it, from feature level 6 on.
     #[serde(default)]
     pub cause: Option<Box<world::Cause>>,
+    /// Whether the attempt [repeats](world::CallAnswer::Repeat) the conditions of the one before.
+    #[serde(default)]
+    pub is_repeat: bool,
+    /// The edits of the player's timers, which are locked like the documents.
+    #[serde(default)]
+    pub timers: Vec<TimerEdit>,
+    /// The timer that the change answers.
+    #[serde(default)]
+    pub fired: Option<TimerName>,
 }
 
-primitives::serialize_trailing!(PreparedChange as "PreparedChange" { time, grant, edits, result, request; may_retry, cause });
+primitives::serialize_trailing!(PreparedChange as "PreparedChange" { time, grant, edits, result, request; may_retry, cause, is_repeat, timers, fired });
 
 impl PendingErrand {
     pub fn unfunded(chore: Chore, asker: Asker, transaction: Option<u64>) -> Self {

@@ -7,6 +7,7 @@ use crate::rules::logic::{
 };
 use crate::{Acorns, Boost, CollectionName, Command};
 use serde::Deserialize;
+use std::collections::BTreeSet;
 use toml::Spanned;
 
 #[derive(Deserialize)]
@@ -42,6 +43,8 @@ pub(super) struct CallsTable {
     max_grant: Option<Spanned<u64>>,
     #[serde(default)]
     retry_conflicts: bool,
+    #[serde(default)]
+    may_give_land: bool,
 }
 
 #[derive(Deserialize)]
@@ -85,6 +88,7 @@ impl WorldFile {
                 calls.max_grant.as_ref().map_or(Ok(0), |given| number("max_grant", given, 0, MAX_ACORNS))?;
             logic.max_call_grant = Acorns(max_grant);
             logic.retries_conflicts = calls.retry_conflicts;
+            logic.may_give_land = calls.may_give_land;
         }
         if let Some(boosts) = &self.boosts {
             let percent =
@@ -94,6 +98,10 @@ impl WorldFile {
                 harvest: percent("max_harvest", &boosts.max_harvest, Boost::MAX.harvest)?,
             };
         }
+
+        let disabled = self.rules.disabled_verbs.iter().map(|verb| known_verb(verb, "be disabled"));
+        logic.disabled_verbs = disabled.collect::<Result<BTreeSet<_>, _>>()?.into_iter().collect();
+        logic.page = self.page(&logic)?;
         Ok(logic)
     }
 }
@@ -158,13 +166,19 @@ impl CollectionRow {
 }
 
 fn guarded_verb(spanned: &Spanned<String>, earlier: &GameLogic) -> Result<String, Fault> {
+    let verb = known_verb(spanned, "have a guard")?;
+    if earlier.guards.iter().any(|guard| guard.verb == verb) {
+        return Err(fault(spanned, format!("'{verb}' has two guards")));
+    }
+    Ok(verb)
+}
+
+/// A verb that a world may guard or disable. `purpose` completes the error's sentence.
+fn known_verb(spanned: &Spanned<String>, purpose: &str) -> Result<String, Fault> {
     let verb = spanned.get_ref();
     if !Command::guardable().any(|known| known == verb) {
         let known = Command::guardable().collect::<Vec<_>>().join(", ");
-        return Err(fault(spanned, format!("'{verb}' cannot have a guard: choose from {known}")));
-    }
-    if earlier.guards.iter().any(|guard| guard.verb == *verb) {
-        return Err(fault(spanned, format!("'{verb}' has two guards")));
+        return Err(fault(spanned, format!("'{verb}' cannot {purpose}: choose from {known}")));
     }
     Ok(verb.clone())
 }

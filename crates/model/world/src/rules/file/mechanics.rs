@@ -169,7 +169,7 @@ impl WorldFile {
         ];
         let mut retired = Vec::new();
         for (kind, span, flags) in tables {
-            if kind != EntryKind::Building && !flags.contains(&false) {
+            if kind != EntryKind::Building && !flags.is_empty() && !flags.contains(&false) {
                 return Err(Fault { at: span.start, problem: format!("every {kind} is retired: keep at least one") });
             }
             retired.extend((0..).zip(flags).filter(|(_, is_retired)| *is_retired).map(|(id, _)| (kind, id)));

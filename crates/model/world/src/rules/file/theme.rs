@@ -59,7 +59,7 @@ impl ThemeTable {
     }
 }
 
-fn label(what: &str, spanned: &Spanned<String>) -> Result<String, Fault> {
+pub(super) fn label(what: &str, spanned: &Spanned<String>) -> Result<String, Fault> {
     if spanned.get_ref().trim().is_empty() {
         return Err(fault(spanned, format!("{what} is empty: write a name, or leave the key out")));
     }

@@ -10,10 +10,9 @@ use crate::access::limits::Limits;
 use crate::access::tokens::Authenticator;
 use crate::cluster::Cluster;
 use crate::protocol::problem::{Details, Kind, Problem};
-use crate::submission::calls::{self, Call};
-use crate::submission::guards::Decided;
+use crate::submission::calls::{self, Call, Called};
 use crate::submission::http_commands::HttpCommands;
-use api_json::{ChangeAnswer, DocumentEdit, FieldEdit, JsonValue, OtherEdit, Refusal, SharedEdit, escapes};
+use api_json::{ChangeAnswer, DocumentEdit, FieldEdit, JsonValue, OtherEdit, Refusal, SharedEdit, TimerEdit, escapes};
 use auth::Permission;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
@@ -23,7 +22,7 @@ use serde::Deserialize;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use utoipa::ToSchema;
-use world::change::{InvalidChange, MAX_CALL_NAME};
+use world::change::{InvalidChange, MAX_CALL_NAME, is_call_name};
 use world::{Change, Json, Rejection, RuleBook};
 
 const MAX_ARGUMENT_BYTES: usize = 16 << 10;
@@ -53,6 +52,9 @@ pub struct KeyedChange {
     field: Option<FieldEdit>,
     shared: Option<SharedEdit>,
     other: Option<OtherEdit>,
+    /// The player's timers, by name.
+    #[serde(default)]
+    timers: BTreeMap<String, TimerEdit>,
 }
 
 /// Change a player's wallet and documents, and those of a field, a key or another player, atomically.
@@ -64,22 +66,27 @@ pub async fn change(
     State(cluster): State<Arc<Cluster>>,
     (caller, session): (Caller, ClientSession),
     PathParam(name): PathParam,
-    Body(KeyedChange { key, reason, charge, grant, documents, field, shared, other }): Body<KeyedChange>,
+    Body(KeyedChange { key, reason, charge, grant, documents, field, shared, other, timers }): Body<KeyedChange>,
 ) -> Result<Response, Problem> {
     caller.require(Permission::Write)?;
     let client = cluster.client()?;
-    let mut change = Change::try_from(api_json::Change { charge, grant, documents, field, shared, other })
+    let mut change = Change::try_from(api_json::Change { charge, grant, documents, field, shared, other, timers })
         .map_err(Problem::bad_request)?;
     escapes::fit_documents(&mut change, &client.rules());
     check(&change)?;
 
     let player = names::resolve(&client, parse_name(&name)?).await?;
-    match caller.service(&client, &reason).change(player, change, key.as_str()).await {
+    match caller.service(&client, &reason).change(player, change.clone(), key.as_str()).await {
         Ok(reply) => {
             let answer = ChangeAnswer::changed(&reply).ok_or_else(Problem::unexpected_answer)?;
             Ok(session.attach(no_store(StatusCode::OK, &answer), &reply.receipts))
         }
-        Err(error) => rejected_change(error, &client.rules()),
+        Err(error) => match client.rejected_counter(player, &change, &error).await {
+            Some(counter) => {
+                Ok(refused(error, |error| Refusal::of(error, &client.rules()).with_counter(Some(&counter))))
+            }
+            None => rejected_change(error, &client.rules()),
+        },
     }
 }
 
@@ -110,14 +117,13 @@ pub async fn call(
     RawBody(body): RawBody,
 ) -> Result<Response, Problem> {
     let player = auth.require_player(&headers).await?;
-    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte);
-    if name.len() > MAX_CALL_NAME || !name.bytes().all(is_allowed) {
+    if !is_call_name(&name) {
         return Err(Problem::bad_request(format!("a call's name has 1 to {MAX_CALL_NAME} letters, digits and -_.")));
     }
     limits.charge_payload(player, body.len())?;
 
     let call = Call { name: &name, player, arguments: JsonValue(arguments(&body)?) };
-    let Decided { result, message } = calls::make(&http_commands, &call, key.as_deref()).await?;
+    let Called { result, message, counter } = calls::make(&http_commands, &call, key.as_deref()).await?;
     match result.and_then(ChangeReply::try_from) {
         Ok(reply) => {
             let answer = ChangeAnswer::called(&reply).ok_or_else(Problem::unexpected_answer)?;
@@ -125,7 +131,9 @@ pub async fn call(
         }
         Err(error) => {
             let rules = cluster.client()?.rules();
-            Ok(refused(error, |error| Refusal::of(error, &rules).explained(message.as_deref())))
+            Ok(refused(error, |error| {
+                Refusal::of(error, &rules).explained(message.as_deref()).with_counter(counter.as_deref())
+            }))
         }
     }
 }

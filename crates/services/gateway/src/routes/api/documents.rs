@@ -1,5 +1,4 @@
-//! `GET`, `PUT` and `DELETE` of a document on a player, a field or a key, and the list of a collection. One handler serves all kinds of
-//! holder.
+//! `GET`, `PUT` and `DELETE` of a document on a player, a field or a key. One handler serves all kinds of holder.
 
 use super::changes::{check, rejected_change};
 use super::extract::{self, Body, IdempotencyKey, PathParam, QueryParams, ReadParams};
@@ -9,17 +8,14 @@ use super::responses::{CommonErrors, DocumentErrors, no_store};
 use super::service_auth::Caller;
 use super::session::ClientSession;
 use super::state::ApiState;
-use crate::access::limits::Limits;
 use crate::access::tokens::Authenticator;
 use crate::cluster::Cluster;
 use crate::cluster::commands::submission;
 use crate::declarations::known_collection;
 use crate::protocol::problem::{Details, Kind, Problem};
-use crate::server::http::ClientAddr;
 use crate::submission::http_commands::HttpCommands;
-use api_json::{DocumentAnswer, DocumentEdit, DocumentList, escapes};
+use api_json::{DocumentAnswer, DocumentEdit, escapes};
 use auth::{Permission, Subject};
-use axum::Extension;
 use axum::extract::FromRef;
 use axum::extract::{FromRequestParts, Path, State};
 use axum::http::request::Parts;
@@ -27,21 +23,18 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
 use client::{ChangeReply, Error, ReadOptions};
 use serde::Deserialize;
-use shares::CallerId;
 use std::collections::HashMap;
 use std::sync::Arc;
 use utoipa::openapi::OpenApi;
 use utoipa::{IntoParams, Modify};
 use wire::records::RecordQuery;
 use world::document::{Reader, Selection};
-use world::rules::logic::HolderKind;
 use world::{Change, CollectionName, Command, Edit, Holder, Rejection};
 
 pub const OF_PLAYER: &str = "/v1/players/{name}/data/{collection}";
 pub const OF_FIELD: &str = "/v1/fields/{x}/{y}/data/{collection}";
 
 pub const OF_KEY: &str = "/v1/data/{collection}/{key}";
-const DEFAULT_LISTED: u32 = 100;
 
 /// The document in a path.
 #[derive(Clone, Copy, Debug)]
@@ -76,7 +69,7 @@ impl FromRequestParts<ApiState> for Target {
 #[derive(IntoParams)]
 #[into_params(parameter_in = Path)]
 #[expect(dead_code, reason = "only describes a parameter for OpenAPI")]
-struct CollectionPath {
+pub(super) struct CollectionPath {
     /// A collection of the rule book
     #[param(pattern = "^[a-z0-9-]{1,24}$", example = "inventory")]
     collection: String,
@@ -90,18 +83,6 @@ pub(super) struct KeyPath {
     /// 1 to 64 bytes, or their hex form, as for a player's name
     #[param(min_length = 1, max_length = 129, example = "elks")]
     key: String,
-}
-
-/// Which page of a collection.
-#[derive(Clone, Debug, Deserialize, IntoParams)]
-#[serde(deny_unknown_fields)]
-#[into_params(parameter_in = Query)]
-pub struct ListParams {
-    /// The `next` of the previous page
-    after: Option<String>,
-    /// The most documents; 100 by default
-    #[param(minimum = 1, maximum = 200)]
-    limit: Option<u32>,
 }
 
 /// The condition of a removal.
@@ -203,31 +184,6 @@ pub async fn remove(
 ) -> Result<Response, Problem> {
     let edit = Edit::remove(target.collection).expecting(in_query.version.or(in_body.version));
     submit(&state, &caller, target.holder, edit, &conditions, key, session).await
-}
-
-/// A page of a collection on keys, for a service that may `read`.
-#[utoipa::path(
-    get, path = "/v1/data/{collection}", operation_id = "listDocuments", tag = "documents", security(("token" = [])),
-    params(CollectionPath, ListParams),
-    responses((status = 200, description = "The page.", body = DocumentList), DocumentErrors, CommonErrors)
-)]
-pub async fn list(
-    State(cluster): State<Arc<Cluster>>,
-    State(limits): State<Arc<Limits>>,
-    Extension(peer): Extension<ClientAddr>,
-    caller: Caller,
-    PathParam(collection): PathParam,
-    QueryParams(ListParams { after, limit }): QueryParams<ListParams>,
-) -> Result<Response, Problem> {
-    caller.require(Permission::Read)?;
-    let client = cluster.fan_out_client(None)?;
-    let collection = known_collection(&client.rules(), HolderKind::Key, &collection)?;
-    let after =
-        after.filter(|text| !text.is_empty()).map(|text| text.parse()).transpose().map_err(Problem::bad_request)?;
-
-    limits.land_scans.admit(CallerId::at(peer.0), client.founding_shards()).await?;
-    let page = client.list_documents(collection, after, limit.unwrap_or(DEFAULT_LISTED)).await?;
-    Ok(no_store(StatusCode::OK, &DocumentList::from(&page)))
 }
 
 /// The rights of the request's token.

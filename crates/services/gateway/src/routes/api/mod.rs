@@ -22,6 +22,7 @@
 //! | `admin` | jobs, plans, regions, the consistency audit, and moving leaders and replicas |
 //! | `controls` | heat, stored settings, pins, balancing and rolling restarts |
 //! | `session` | the `Icefarm-Session` header |
+//! | `timers`, `lists` | a player's timers; the lists of players and documents |
 //! | `state` | the parts of the gateway that a handler can ask for |
 //! | `extract`, `responses` | request extractors and shared responses |
 //! | `openapi` | the OpenAPI document |
@@ -38,6 +39,7 @@ mod extract;
 mod fields;
 mod history;
 mod keyed;
+mod lists;
 mod logins;
 mod me;
 mod moderation;
@@ -52,6 +54,7 @@ mod sites;
 mod state;
 mod support;
 mod tiles;
+mod timers;
 mod trades;
 mod view;
 mod world;
@@ -130,9 +133,11 @@ pub fn routes(parts: ApiParts) -> Router {
     }
 
     router
-        .route("/v1/data/{collection}", get(documents::list))
+        .route("/v1/data/{collection}", get(lists::documents))
         .route("/v1/players/{name}/change", post(changes::change))
-        .route("/v1/players", post(players::enter))
+        .route("/v1/players/{name}/timers", get(timers::list))
+        .route("/v1/players/{name}/timers/{timer}/fire", post(timers::fire))
+        .route("/v1/players", post(players::enter).get(lists::players))
         .route("/v1/players/{name}/sign-out", post(logins::sign_out))
         .route("/v1/logins", get(logins::options).post(logins::enter))
         .route("/v1/logins/start", post(logins::start))
