@@ -1,4 +1,4 @@
-//! `up --game-server` and `--local-wallets`: writes their keys into the `live.toml` of every node and gateway.
+//! `up --game-server`, `--pictures` and `--local-wallets`: writes their keys into the `live.toml` of every node and gateway.
 
 use super::files;
 use crate::output::Failure;
@@ -17,6 +17,13 @@ pub struct LiveTable {
 
 pub fn local_wallets() -> LiveTable {
     LiveTable { name: "accounts", keys: Table::from_iter([("local_wallets".to_owned(), true.into())]) }
+}
+
+/// The path is absolute, because each `live.toml` is in another folder.
+pub fn pictures(directory: &Path) -> Result<LiveTable, Failure> {
+    let unreadable = |error| Failure::usage(format!("--pictures {}: {error}", directory.display()));
+    let path = directory.read_dir().and_then(|_| directory.canonicalize()).map_err(unreadable)?;
+    Ok(LiveTable { name: "http", keys: Table::from_iter([("pictures".to_owned(), path.display().to_string().into())]) })
 }
 
 /// The table for `url`, with the secret from the environment. An argument would show the secret to every user of the machine.

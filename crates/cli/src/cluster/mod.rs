@@ -39,7 +39,7 @@ pub mod renewal;
 pub mod sizing;
 mod supervisor;
 pub mod template;
-mod token;
+pub mod token;
 pub mod up;
 pub mod wan;
 

@@ -83,6 +83,27 @@ impl TokenArgs {
     }
 }
 
+/// A token with which `player` can use a gateway for a few minutes. That is the profile's own, unless it is an operator's profile.
+pub async fn short_lived_token(
+    globals: &Globals,
+    client: &Client,
+    player: PlayerName,
+) -> Result<auth::SignedToken, Failure> {
+    const LIFETIME_MS: u64 = 300_000;
+    let profile = Profile::load(&globals.cluster).map_err(Failure::usage)?;
+    if profile.token.unverified_claims().is_some_and(|claims| claims.subject == Subject::Player(player)) {
+        return Ok(profile.token);
+    }
+
+    let key = TokenKey::load(&profile.ca.with_file_name("token.key")).map_err(|error| {
+        Failure::machine(error)
+            .hint(format!("this takes a profile of {player}, or the one where the cluster was founded"))
+    })?;
+    let (issued, details) = (now(), look_up(client, player).await.1.unwrap_or_default());
+    let token = Token::new(profile.cluster, Subject::Player(player), issued);
+    Ok(key.issue(&Token { expires: Some(issued.plus(LIFETIME_MS)), details, ..token }))
+}
+
 /// Without `--save`, this prints a token and nothing else: it may go straight into a file.
 pub fn run(globals: &Globals, args: &TokenArgs) -> Result<(), Failure> {
     let profile = Profile::load(&globals.cluster).map_err(Failure::usage)?;

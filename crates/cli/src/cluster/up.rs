@@ -62,9 +62,12 @@ pub struct UpArgs {
     /// Also run the history service, for events, rankings and webhooks
     #[arg(long, overrides_with = "history")]
     pub history: bool,
-    /// Send calls and guards to this server, signed with the secret in `ICEFARM_GAME_SECRET`; it is kept in each live.toml
+    /// Send calls, timers and guards to this server, signed with the secret in `ICEFARM_GAME_SECRET`; it is kept in each live.toml
     #[arg(long, value_name = "URL")]
     pub game_server: Option<String>,
+    /// Serve the pictures that the world file names from this directory; it is kept in each live.toml
+    #[arg(long, value_name = "DIR")]
+    pub pictures: Option<PathBuf>,
     /// Give new players names like Anna.4821, whose wallets are in their own region; it is kept in each live.toml
     #[arg(long)]
     pub local_wallets: bool,
@@ -82,6 +85,7 @@ pub fn run(args: &UpArgs) -> Result<(), Failure> {
     log::start_if_json();
     let world = init::read_world(args.world.as_deref())?;
     let game_server = args.game_server.as_deref().map(live_tables::game_server).transpose()?;
+    let pictures = args.pictures.as_deref().map(live_tables::pictures).transpose()?;
     let known = files::read_cluster_file(&args.data)?;
     if let Some(node) = known.as_ref().and_then(|_| files::first_remote_node(&args.data)) {
         let (id, data) = (node.id, args.data.display());
@@ -107,7 +111,7 @@ pub fn run(args: &UpArgs) -> Result<(), Failure> {
         files::set_http(&args.data, &ports::http_addrs(http, founded.nodes as usize)?)?;
     }
     let extras = Extras { bots: args.bots, history: args.history, gateways: gateway_folders(args)? };
-    for table in game_server.into_iter().chain(args.local_wallets.then(live_tables::local_wallets)) {
+    for table in game_server.into_iter().chain(pictures).chain(args.local_wallets.then(live_tables::local_wallets)) {
         live_tables::install(&args.data, &table)?;
     }
     let result = runtime::block_on(Supervisor::run(&args.data, &founded, extras));
@@ -210,7 +214,13 @@ fn check_same(args: &UpArgs, founded: &ClusterFile, world: &init::WorldText) -> 
         let path = args.data.join("world.toml");
         let kept = fs::read_to_string(&path).map_err(|error| Failure::io("read", &path, &error))?;
         if kept != world.text && kept != sizing::with_split_limits(&world.text) {
-            return differs("--world", file.display().to_string(), format!("the world in {}", path.display()));
+            let apply = format!(
+                "to change its rules, raise `version` under [rules], start without --world, and run `icefarm admin rules apply {} --cluster {}`",
+                file.display(),
+                args.data.join("client.toml").display()
+            );
+            return differs("--world", file.display().to_string(), format!("the world in {}", path.display()))
+                .map_err(|failure| failure.hint(format!("{apply}; --fresh would delete the world and start over")));
         }
     }
     Ok(())

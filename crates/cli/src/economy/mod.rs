@@ -46,6 +46,8 @@ pub fn run(file: &Path, as_json: bool) -> Result<(), Failure> {
     let economy = Economy::of(read_world(Some(file)).map_err(|failure| failure.hint("correct the file"))?.world.rules);
     if as_json {
         stdout::json(&economy.to_json())?;
+    } else if economy.rules.crops.is_empty() {
+        stdout::text("the file is valid; without crops, it has no economy to check\n")?;
     } else {
         let parts = [economy.income(), economy.levels(), economy.first_hour(), economy.never_best()];
         stdout::text(&parts.concat())?;
@@ -66,7 +68,7 @@ impl Economy {
             times: incomes.iter().map(|it| income::times_to_levels(&rules, it.style)).collect(),
             incomes,
             first_hours: FirstHour::of_both_farms(&rules),
-            findings: dominance::findings(&rules),
+            findings: if rules.crops.is_empty() { Vec::new() } else { dominance::findings(&rules) },
             rules,
         }
     }

@@ -5,7 +5,7 @@
 use super::show::describe_receipt;
 use crate::output::{Exit, Failure, stdout, text};
 use crate::session::Session;
-use api_json::{ChangeAnswer, DocumentAnswer, Refusal, SharedDocument, escapes};
+use api_json::{ChangeAnswer, DocumentAnswer, PlayerDocument, Refusal, SharedDocument, escapes};
 use clap::{Args, Subcommand};
 use world::document::Reader;
 use world::rules::logic::HolderKind;
@@ -38,10 +38,10 @@ pub enum DataVerb {
         #[command(flatten)]
         condition: Condition,
     },
-    /// List the documents of a collection on keys; with --json, a line for each
+    /// List the documents of a collection on keys or players; with --json, a line for each
     #[command(after_help = "Example:\n  icefarm data list chest")]
     List {
-        /// A collection on keys
+        /// A collection on keys or players
         collection: CollectionName,
     },
     /// Show a document under a key, and each change, until interrupted
@@ -52,7 +52,7 @@ pub enum DataVerb {
         /// A collection on keys
         collection: CollectionName,
     },
-    /// Change a player and a field, a key or another player atomically, as a service
+    /// Change a player, the player's timers, and a field, a key or another player atomically, as a service
     #[command(
         after_help = "Example:\n  icefarm data change scrat '{\"charge\":5,\"shared\":{\"key\":\"elks\",\"documents\":{\"chest\":{\"value\":5}}}}' --key dues/7"
     )]
@@ -181,7 +181,41 @@ async fn write(session: &Session<'_>, holder: Holder, edit: Edit) -> Result<(), 
     stdout::text(&format!("{done} {collection}: it is at version {}\n", reply.changed.version(collection).unwrap_or(0)))
 }
 
+/// Lists all players, or their documents in `collection`.
+pub(super) async fn list_players(session: &Session<'_>, collection: Option<CollectionName>) -> Result<(), Failure> {
+    let mut after = None;
+    loop {
+        let page = match collection {
+            Some(name) => session.client.list_player_documents(name, after, client::MAX_LISTED_DOCUMENTS).await,
+            None => session.client.list_players(after, client::MAX_LISTED_PLAYERS).await,
+        };
+        let page = page.map_err(|error| session.explain("list the players", &error))?;
+        for (player, document) in &page.players {
+            let value = document.as_ref().and_then(|it| it.value.as_ref()).map(|it| text::printable(it.as_str()));
+            let is_read = match (document, session.globals.json) {
+                (Some(document), true) => stdout::try_json(&PlayerDocument::new(*player, document)),
+                (None, true) => stdout::try_json(&serde_json::json!({ "name": player.as_str() })),
+                (_, false) => {
+                    stdout::try_text(&value.map_or_else(|| format!("{player}\n"), |it| format!("{player}\t{it}\n")))
+                }
+            };
+            if !is_read? {
+                return Ok(());
+            }
+        }
+
+        after = page.next;
+        if after.is_none() {
+            return Ok(());
+        }
+    }
+}
+
 async fn list(session: &Session<'_>, collection: CollectionName) -> Result<(), Failure> {
+    if session.client.rules().mechanics.logic.collection_on(HolderKind::Player, collection).is_ok() {
+        return list_players(session, Some(collection)).await;
+    }
+
     let mut after = None;
     loop {
         let page = session.client.list_documents(collection, after, client::MAX_LISTED_DOCUMENTS).await;
@@ -224,12 +258,22 @@ fn show_shared(
 async fn send(session: &Session<'_>, player: PlayerName, mut change: Change, key: Option<&str>) -> Result<(), Failure> {
     escapes::fit_documents(&mut change, &session.client.rules());
     let effects = text::printable(&change.describe());
-    let reply = session.service().reporting_first_outcomes().change(session.resolve(player).await, change, key).await;
-    let reply = reply.map_err(|error| match error {
-        client::Error::KeyUsed { .. } => Failure::new(Exit::Rejected, format!("change: {error}"))
-            .with_refusal(Refusal::of_action(actions::ActionRejection::KeyReused, None)),
-        _ => session.explain("change", &error),
-    })?;
+    let player = session.resolve(player).await;
+    let reply = match session.service().reporting_first_outcomes().change(player, change.clone(), key).await {
+        Ok(reply) => reply,
+        Err(error @ client::Error::KeyUsed { .. }) => {
+            let refusal = Refusal::of_action(actions::ActionRejection::KeyReused, None);
+            return Err(Failure::new(Exit::Rejected, format!("change: {error}")).with_refusal(refusal));
+        }
+        Err(error) => {
+            let failure = session.explain("change", &error);
+            let Some(counter) = session.client.rejected_counter(player, &change, &error).await else {
+                return Err(failure);
+            };
+            let refusal = failure.refusal().with_counter(Some(&counter));
+            return Err(failure.with_refusal(refusal).hint(format!("the counter is '{}'", text::printable(&counter))));
+        }
+    };
 
     if session.globals.json {
         return stdout::json(&ChangeAnswer::changed(&reply));

@@ -1,5 +1,6 @@
 //! The players' subcommands.
 
+mod call;
 mod channel;
 mod cheer;
 mod command;
@@ -8,6 +9,7 @@ mod progress;
 mod rules;
 mod show;
 mod sites;
+mod timer;
 mod trade;
 mod watch;
 
@@ -40,6 +42,14 @@ pub enum PlayVerb {
     /// Read, follow or post to a channel: as a player with --as, and otherwise as a service
     #[command(subcommand)]
     Channel(channel::ChannelVerb),
+    /// Call the game's own server, as a player
+    #[command(after_help = "Example:\n  icefarm call buy '{\"count\":2}' --as scrat")]
+    Call(call::CallArgs),
+    /// List, fire or release the timers of a game's own server
+    #[command(subcommand)]
+    Timer(timer::TimerVerb),
+    /// List all players; with --json, a line for each
+    Players,
     /// Suggest free land beside other players that is led from your region
     Sites(sites::SitesArgs),
     /// Show one field
@@ -90,14 +100,19 @@ pub enum PlayVerb {
 
 pub fn run(globals: &Globals, verb: &PlayVerb) -> Result<(), Failure> {
     let needs_player = match verb {
-        PlayVerb::Command(_) | PlayVerb::Trade(_) | PlayVerb::Cheer { .. } | PlayVerb::Orders | PlayVerb::Deliver => {
-            true
-        }
+        PlayVerb::Command(_)
+        | PlayVerb::Call(_)
+        | PlayVerb::Trade(_)
+        | PlayVerb::Cheer { .. }
+        | PlayVerb::Orders
+        | PlayVerb::Deliver => true,
         PlayVerb::Rules { verb: Some(RulesVerb::Check { file }) } => return economy::run(file, globals.json),
         PlayVerb::Player { name } => name.is_none(),
         PlayVerb::Sites(_)
         | PlayVerb::Data(_)
         | PlayVerb::Channel(_)
+        | PlayVerb::Timer(_)
+        | PlayVerb::Players
         | PlayVerb::Field { .. }
         | PlayVerb::View { .. }
         | PlayVerb::Watch { .. }
@@ -125,6 +140,9 @@ pub fn run(globals: &Globals, verb: &PlayVerb) -> Result<(), Failure> {
         PlayVerb::Cheer { field } => cheer::run(session, *field).await,
         PlayVerb::Data(verb) => data::run(session, verb).await,
         PlayVerb::Channel(verb) => channel::run(session, verb).await,
+        PlayVerb::Call(args) => call::run(session, args).await,
+        PlayVerb::Timer(verb) => timer::run(session, verb).await,
+        PlayVerb::Players => data::list_players(session, None).await,
         PlayVerb::Sites(args) => sites::run(session, args).await,
         PlayVerb::Field { field } => show::field(session, *field).await,
         PlayVerb::View { corner, size } => show::view(session, *corner, *size).await,

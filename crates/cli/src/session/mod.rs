@@ -2,5 +2,7 @@
 
 mod connection;
 pub mod errors;
+mod every_shard;
 
 pub use connection::{Session, with_session};
+pub use every_shard::act_in_every_shard;

@@ -125,6 +125,10 @@ async fn restore(
     let mut world = scratch::world(Some(&args.data))?;
     replay(globals, &*store, &point, &mut world).await.map_err(failed)?;
     report_pins(globals, &world);
+    if world.has_timers() {
+        let text = "the timers are held: once this cluster has the right game server, run `icefarm timer release`";
+        present::step(globals, &json!({ "outcome": "timers_held" }), text);
+    }
 
     let copy = old_keys.as_ref().and_then(OldKeys::access);
     if let Some(end) = catalog.last_round() {
