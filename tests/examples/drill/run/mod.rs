@@ -9,7 +9,7 @@ pub use procedures::procedure_names;
 
 use crate::arrangements::Arrangements;
 use crate::dice::Dice;
-use crate::game_server::{GUARDS, GameServer};
+use crate::game_server::{GUARDS, GameServer, SLEEPER};
 use crate::hoard::{self, HOARDER, Hoard};
 use crate::model::{COLLECTIONS, Field, PLAYERS, Snapshot};
 use crate::players::{Players, post};
@@ -67,6 +67,8 @@ pub struct Drill {
     has_hoard: bool,
     /// That player piles up changes only once, because their documents stay.
     has_piled_up: bool,
+    /// Whether the cluster was restored since the last check of the timer.
+    is_restored: bool,
     // Dropped last, after the processes.
     folder: TempDir,
 }
@@ -104,6 +106,7 @@ impl Drill {
             players.lock().model.register(name, &register(name));
         }
         // This precedes every backup and copy, so no procedure may lose any of it.
+        register(SLEEPER);
         if has_hoard {
             register(HOARDER);
             Hoard::connect(&site.cluster().profile_file()).fill();
@@ -124,6 +127,7 @@ impl Drill {
             guests: accounts::Guests::default(),
             has_hoard,
             has_piled_up: false,
+            is_restored: false,
             folder,
         };
         drill.log(&format!("founded as {:?}", drill.site.topology()));

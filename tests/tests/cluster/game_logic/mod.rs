@@ -5,6 +5,7 @@
 //! |---|---|
 //! | `shared` | documents under keys, gifts and boosts; following them through changes of readers and rules |
 //! | `economy` | payments, additions, declared rankings, and who has caused a change |
+//! | `timers` | timers through failures, a ban, a deletion and a restore; gifts of land; the lists of players |
 //! | `retries` | calls that are asked again, batched guards, reused keys, and a server that reads much |
 //! | `other_languages` | JSON as other serializers write it, and conditional requests |
 //! | `private_keys` | JSON with the keys that our parser reserves for itself |
@@ -16,6 +17,7 @@ mod other_languages;
 mod private_keys;
 mod retries;
 mod shared;
+mod timers;
 
 use cluster_tests::http::Reply;
 use cluster_tests::studio::{AT, SIGN, farmer, founded, put, service};

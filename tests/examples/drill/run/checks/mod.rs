@@ -7,6 +7,7 @@ mod credentials;
 mod feed;
 mod reach;
 mod status;
+mod timers;
 mod world;
 
 pub use reach::Outage;
@@ -28,6 +29,7 @@ impl Drill {
             self.await_copies();
         }
         self.scout();
+        self.check_timers();
         self.check_status();
         self.check_credentials();
         self.check_barred_logins();

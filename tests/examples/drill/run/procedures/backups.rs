@@ -75,6 +75,7 @@ impl Drill {
             assert!(pinned.iter().all(|shard| said.contains(&format!("admin pin {shard}\n"))), "{pinned:?}: {said}");
         }
         self.site.open();
+        self.is_restored = true;
         self.review_restored_settings();
         self.check_arrangements();
         self.rearrange();
