@@ -2,6 +2,8 @@
 
 use std::io;
 use std::net::SocketAddr;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::AbortHandle;
@@ -11,6 +13,7 @@ const SECRET: &str = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw";
 /// It accepts connections until it is dropped.
 pub struct GameServer {
     address: SocketAddr,
+    answers: Arc<AtomicU64>,
     task: AbortHandle,
 }
 
@@ -20,7 +23,13 @@ impl GameServer {
         let body = format!(r#"{{"result":true,"change":{{{change}}}}}"#);
         let response = format!("HTTP/1.1 200 OK\r\ncontent-length: {}\r\n\r\n{body}", body.len());
         let listener = TcpListener::bind("127.0.0.1:0").await?;
-        Ok(Self { address: listener.local_addr()?, task: tokio::spawn(serve(listener, response)).abort_handle() })
+        let (address, answers) = (listener.local_addr()?, Arc::<AtomicU64>::default());
+        Ok(Self { address, task: tokio::spawn(serve(listener, response, answers.clone())).abort_handle(), answers })
+    }
+
+    /// How many requests it has answered.
+    pub fn answers(&self) -> u64 {
+        self.answers.load(Ordering::Relaxed)
     }
 
     pub fn address(&self) -> SocketAddr {
@@ -39,13 +48,13 @@ impl Drop for GameServer {
     }
 }
 
-async fn serve(listener: TcpListener, response: String) {
+async fn serve(listener: TcpListener, response: String, answers: Arc<AtomicU64>) {
     while let Ok((stream, _)) = listener.accept().await {
-        tokio::spawn(answer(stream, response.clone()));
+        tokio::spawn(answer(stream, response.clone(), answers.clone()));
     }
 }
 
-async fn answer(mut stream: TcpStream, response: String) -> io::Result<()> {
+async fn answer(mut stream: TcpStream, response: String, answers: Arc<AtomicU64>) -> io::Result<()> {
     stream.set_nodelay(true)?;
 
     // Requests come one at a time, and each ends with its JSON object.
@@ -53,6 +62,7 @@ async fn answer(mut stream: TcpStream, response: String) -> io::Result<()> {
     while stream.read_buf(&mut request).await? > 0 {
         if request.ends_with(b"}") {
             request.clear();
+            answers.fetch_add(1, Ordering::Relaxed);
             stream.write_all(response.as_bytes()).await?;
         }
     }

@@ -8,6 +8,7 @@
 //! | `reads` | reads with and without a lease |
 //! | `trades` | purchases and trades, beside claims |
 //! | `calls` | what a call adds to the game server and its change |
+//! | `timers` | the memory of waiting timers, their delay, and how a backlog drains beside a crowd |
 //! | `gateway` | claims, farming and reads over HTTP and WebSocket beside the SDK; two builds in turn |
 //! | `crowd` | what a player of the web page costs the servers, and how long it waits |
 //! | `sockets` | tens of thousands of such players from several generators, while a node dies |
@@ -80,6 +81,7 @@ mod slow_disk;
 mod sockets;
 mod split;
 mod testbed;
+mod timers;
 mod trades;
 mod verbs;
 mod viewers;

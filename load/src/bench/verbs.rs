@@ -3,7 +3,7 @@
 use super::{
     args, backup, calls, claims, crowd, events, failover, fanout, faults, festival, gateway, growth, lines, memory,
     memory_limit, partitions, paths, reads, rebuild, regions, rounds, sites, sizing, slice, slow_disk, sockets, split,
-    trades, viewers, workers,
+    timers, trades, viewers, workers,
 };
 use generator::Failure;
 use generator::crowd::visit;
@@ -66,6 +66,8 @@ pub enum Benchmark {
     Sites(sites::SitesArgs),
     /// What a call adds to the time of the game server and of its change
     Calls(calls::CallsArgs),
+    /// A million timers: their memory, how late one takes effect, and how a backlog drains beside a crowd
+    Timers(timers::TimersArgs),
     /// Claim, plant, harvest and abandon the same land over and over: do disk and memory level off?
     Soak(args::SoakArgs),
     /// Fill a world and show the memory it takes
@@ -122,6 +124,7 @@ impl Benchmark {
             Self::Slice(args) => slice::bench(&args).await,
             Self::Regions(args) => regions::bench(&args).await,
             Self::Calls(args) => calls::bench(&args).await,
+            Self::Timers(args) => timers::bench(&args).await,
             Self::Sites(args) => sites::bench(&args).await,
             Self::Soak(args) => memory::soak(&args).await,
             Self::Fill(args) => memory::fill(&args).await,

@@ -257,3 +257,15 @@ fn claims_go_on_while_the_store_divides_a_shard_with_a_journal() {
     let report = load(&format!("bench split --json {size} --data {}", place.data().display()));
     assert!(report["longest_ms"]["tested"]["child"].as_f64() > Some(0.0), "{report}");
 }
+
+#[test]
+#[ignore = "takes a long time"]
+fn a_backlog_of_timers_drains_beside_a_crowd() {
+    let place = Cluster::prepare("crowd-timers", SMALL);
+    let size = "--owners 500 --players 50 --shards 8 --seconds 3";
+    let report = load(&format!("bench timers --json {size} --data {}", place.data().display()));
+    assert!(
+        report["backlog"]["asked"].as_u64() >= Some(500) && report["delay"]["timers"].as_u64() >= Some(50),
+        "{report}"
+    );
+}

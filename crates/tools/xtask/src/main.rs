@@ -74,7 +74,7 @@ Ice Age Farmland: set up, run, test.
   cargo xtask fuzz [TARGET] [--guided] [--minutes N] [--seed N]
                                     fuzz what clients send, the log and the archive; --guided follows coverage; `fuzz --help` lists the targets
   cargo xtask bench WHAT [--json] [ARGS]
-                                    measured on this machine: claims, scale, reads, trades, calls, gateway, crowd, viewers, fanout, failover,
+                                    measured on this machine: claims, scale, reads, trades, calls, timers, gateway, crowd, viewers, fanout, failover,
                                     slow-disk, rebuild, backup, events, rounds, growth, regions, sites, restart, workers, soak, idle, paths,
                                     split, festival, sockets, slice, large-gateway, memory-limit; in the simulator: slas, nodes.
                                     `bench WHAT --help` says what each does.

@@ -13,8 +13,8 @@ const DEFAULT_UP_ARGUMENTS: [&str; 2] = ["--bots", "20"];
 pub const DRILL_TARGETS: &[&str] = &["--bin=icefarm", "--example=drill"];
 /// The verbs of `icefarm-load bench`, so that a typo is refused before the release build.
 const BENCHMARKS: &str = "claims scale slow-disk reads trades gateway crowd sizing visit viewers rankings lines fanout failover \
-                          restart backup events rounds rebuild growth split festival sockets memory-limit slice regions sites calls soak \
-                          fill idle workers paths partitions";
+                          restart backup events rounds rebuild growth split festival sockets memory-limit slice regions sites calls \
+                          timers soak fill idle workers paths partitions";
 
 /// `up [--release] [-- ARGS]`
 pub fn up(arguments: &[String]) -> Result<(), Failure> {
