@@ -26,10 +26,13 @@ namespace IceFarm
         /// <summary>The upper half of the seed of every world with continents.</summary>
         private const ulong ContinentsMark = 0x1_cea9;
 
+        /// <summary>The upper half of the seed of every flat world.</summary>
+        private const ulong FlatMark = 0x1_f1a7;
+
         private readonly Func<Place, TerrainKind> _at;
 
         /// <summary>The terrain of the world with this seed.</summary>
-        public TerrainMap(ulong seed) => _at = seed >> 32 == ContinentsMark ? Continents(new Noise(seed)) : Hills(new Noise(seed));
+        public TerrainMap(ulong seed) => _at = seed >> 32 == ContinentsMark ? Continents(new Noise(seed)) : Hills(new Noise(seed), seed >> 32 == FlatMark);
 
         /// <summary>The terrain of a field.</summary>
         public TerrainKind this[Place place] => _at(place);
@@ -37,8 +40,8 @@ namespace IceFarm
         /// <summary>Whether a player may own a field.</summary>
         public bool IsClaimable(Place place) => this[place] < TerrainKind.Lake;
 
-        /// <summary>Hills, lakes and woods, which are much the same everywhere.</summary>
-        private static Func<Place, TerrainKind> Hills(Noise noise)
+        /// <summary>Hills, lakes and woods, which are much the same everywhere. A flat world has no lakes and no rocks.</summary>
+        private static Func<Place, TerrainKind> Hills(Noise noise, bool isFlat)
         {
             const int Lowland = 20_000;
             var highlands = noise.Next((11, 256));
@@ -49,8 +52,8 @@ namespace IceFarm
             return place =>
             {
                 var highland = highlands(place);
-                if (highland > Lowland && Math.Abs(ridges(place) - Noise.Middle) < (highland - Lowland) >> 3) return TerrainKind.Rock;
-                if (waters(place) < 19_500 - (highland >> 3)) return TerrainKind.Lake;
+                if (!isFlat && highland > Lowland && Math.Abs(ridges(place) - Noise.Middle) < (highland - Lowland) >> 3) return TerrainKind.Rock;
+                if (!isFlat && waters(place) < 19_500 - (highland >> 3)) return TerrainKind.Lake;
 
                 var lie = warmths(place);
                 return (lie - (lie >> 3) + (((place.Y >> 4) * 9) >> 6)) switch

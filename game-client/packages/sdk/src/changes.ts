@@ -1,4 +1,4 @@
-/** The shape of a change: acorns, a player's documents and those of one more holder, all or nothing. */
+/** The shape of a change: acorns, a player's documents and timers, and one more holder, all or nothing. */
 
 import type { Amount } from "./amounts.ts";
 import type { ChangeAnswer } from "./messages.ts";
@@ -55,9 +55,19 @@ export interface ChangeOfField {
   /** A condition: the field's own version, which documents do not raise. */
   readonly version?: number | undefined;
   readonly boost?: Boost | undefined;
+  /** The exact name of the player who gets the field, with its crop and its buildings. */
+  readonly give_to?: string | undefined;
+  /** If `true`, the field becomes free, and loses all that is on it. */
+  readonly release?: boolean | undefined;
   /** By collection. */
   readonly documents?: Readonly<Record<string, DocumentChange>> | undefined;
 }
+
+/** Sets a timer, in place of any of its name, or cancels it. Times are the world's, and `arguments` have at most 1 KiB. */
+export type TimerChange =
+  | { readonly in_ms: number; readonly arguments?: unknown }
+  | { readonly at_ms: number; readonly arguments?: unknown }
+  | { readonly cancel: true };
 
 /** A change for one player. It has at most one of `field`, `shared` and `other`. */
 export interface Change {
@@ -68,6 +78,8 @@ export interface Change {
   readonly field?: ChangeOfField | undefined;
   readonly shared?: ChangeOfKey | undefined;
   readonly other?: ChangeOfOther | undefined;
+  /** The player's, by name. */
+  readonly timers?: Readonly<Record<string, TimerChange>> | undefined;
 }
 
 /** A change that a service sends. */

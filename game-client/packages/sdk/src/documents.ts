@@ -50,6 +50,13 @@ export interface DocumentPage<Value = unknown> {
   readonly next: string | null;
 }
 
+/** A page of a collection on players. It may be short, or empty. */
+export interface PlayerDocumentPage<Value = unknown> {
+  readonly documents: readonly (Stored<Value> & { readonly collection: string; readonly player: string })[];
+  /** The `after` of the next page; `null` on the last one. */
+  readonly next: string | null;
+}
+
 /** Which pages to read. */
 export interface ListOptions extends JsonOptions {
   /** The `next` of an earlier page. */
@@ -103,15 +110,27 @@ export class Documents {
   }
 
   /** All documents of a collection on keys, for a service. One that exists all the while is listed once. */
-  async *pages<Value = unknown>(
+  pages<Value = unknown>(collection: string, options: ListOptions = {}): AsyncGenerator<DocumentPage<Value>, void> {
+    return this.#pages(collection, options);
+  }
+
+  /** Like `pages`, for a collection on players. */
+  playerPages<Value = unknown>(
     collection: string,
-    { after, limit, verbatim }: ListOptions = {},
-  ): AsyncGenerator<DocumentPage<Value>, void> {
+    options: ListOptions = {},
+  ): AsyncGenerator<PlayerDocumentPage<Value>, void> {
+    return this.#pages(collection, options);
+  }
+
+  async *#pages<Page extends { readonly next: string | null }>(
+    collection: string,
+    { after, limit, verbatim }: ListOptions,
+  ): AsyncGenerator<Page, void> {
     let cursor = after;
     do {
       const path = withQuery(`/v1/data/${pathSegment(collection)}`, { after: cursor, limit });
       const call = { token: this.#access.token, verbatim };
-      const page = await this.#http.send<DocumentPage<Value>>(path, call).catch(withoutDocuments);
+      const page = await this.#http.send<Page>(path, call).catch(withoutDocuments);
       cursor = page.next ?? undefined;
       yield page;
     } while (cursor !== undefined);

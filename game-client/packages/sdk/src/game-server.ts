@@ -13,6 +13,25 @@ export interface CallRequest {
   readonly name: string;
   readonly player: string;
   readonly arguments: unknown;
+  /** The world's time, and the cluster's id. Gateways before version 0.7 send neither. */
+  readonly time_ms?: number;
+  readonly cluster?: string;
+}
+
+/** A timer that is due. Its `arguments` are those of the change that has set it. */
+export interface TimerRequest {
+  readonly type: "timer";
+  readonly name: string;
+  readonly player: string;
+  readonly arguments: unknown;
+  /** The timer's time. `time_ms` is never before it. */
+  readonly at_ms: number;
+  readonly time_ms: number;
+  readonly cluster: string;
+  /** The attempts that have not ended it. */
+  readonly attempts: number;
+  /** The reason for which the change of the last attempt was rejected, if it was. */
+  readonly rejected?: string;
 }
 
 /** A command that waits for a verdict. */
@@ -33,7 +52,7 @@ export interface GuardBatch {
   readonly commands: readonly GuardRequest[];
 }
 
-type GatewayRequest = CallRequest | GuardRequest | GuardBatch;
+type GatewayRequest = CallRequest | TimerRequest | GuardRequest | GuardBatch;
 
 /** A text for the player, of at most 512 bytes. */
 export interface Refusal {
@@ -50,6 +69,11 @@ export interface GameServerOptions {
   readonly webhook: { verify(body: string, headers: Record<string, string>): unknown };
   /** By name. A handler may run several times for one call, so it must have no effect besides its answer. */
   readonly calls?: Readonly<Record<string, (call: CallRequest) => CallAnswer | Promise<CallAnswer>>>;
+  /**
+   * By the part of a timer's name before its first dot, so that one handler serves `siege.3.4` and `siege.5.6`. A handler is asked until its
+   * change has taken effect, or it refuses.
+   */
+  readonly timers?: Readonly<Record<string, (timer: TimerRequest) => CallAnswer | Promise<CallAnswer>>>;
   /** Runs for all commands of a batch at once. */
   readonly guard?: (command: GuardRequest) => GuardAnswer | Promise<GuardAnswer>;
   /** Hears why a request got no answer: a wrong signature, or what a handler has thrown. */
@@ -96,10 +120,16 @@ async function reply(request: HttpRequest, options: GameServerOptions): Promise<
 }
 
 /** The handler for a request, if there is one. */
-function dispatch(asked: GatewayRequest, { calls = {}, guard }: GameServerOptions) {
+function dispatch(asked: GatewayRequest, { calls = {}, timers = {}, guard }: GameServerOptions) {
   if (asked.type === "guard") return guard && (() => guard(asked));
   if (asked.type === "guards") {
     return guard && (async () => ({ verdicts: await Promise.all(asked.commands.map(async (one) => guard(one))) }));
+  }
+
+  if (asked.type === "timer") {
+    const [kind = ""] = asked.name.split(".");
+    const timer = Object.hasOwn(timers, kind) ? timers[kind] : undefined;
+    return timer && (() => timer(asked));
   }
 
   // Players choose the name, and every object inherits a `constructor`.

@@ -16,6 +16,7 @@ export type {
   DocumentChange,
   KeyedChange,
   SharedDocumentChange,
+  TimerChange,
 } from "./changes.ts";
 export { Channels, type LinesOptions, type PostOptions } from "./channels.ts";
 export { type CheerCount, MAX_CHEER_FIELDS } from "./cheers.ts";
@@ -31,6 +32,7 @@ export {
   type DocumentWritten,
   type Holder,
   type ListOptions,
+  type PlayerDocumentPage,
   type SharedDocument,
   type Versioned,
   type WriteOptions,
@@ -48,6 +50,7 @@ export {
   type GuardRequest,
   gameServer,
   type Refusal,
+  type TimerRequest,
 } from "./game-server.ts";
 export * from "./grid.ts";
 export {

@@ -3,6 +3,7 @@
 import { type FirstLogin, firstLoginKeys } from "./accounts.ts";
 import { type Amount, checkAmounts } from "./amounts.ts";
 import type { Changed, KeyedChange } from "./changes.ts";
+import type { ListOptions } from "./documents.ts";
 import { History } from "./history.ts";
 import { type Gateways, HttpClient, playerPath, withQuery } from "./http-client.ts";
 import type {
@@ -12,9 +13,14 @@ import type {
   Keyed,
   Moderated,
   PlayerExport,
+  PlayerList,
   Registered,
+  Timer,
+  TimerDue,
+  TimerList,
   TokenRevoked,
 } from "./messages.ts";
+import { pathSegment } from "./path-segment.ts";
 import { drawId } from "./random.ts";
 
 /** How to reach the cluster, and as whom. */
@@ -114,6 +120,26 @@ export class Service {
   async change(player: string, change: KeyedChange): Promise<Changed> {
     checkAmounts({ charge: change.charge, grant: change.grant, pay: change.other?.pay });
     return this.#post(`${playerPath(player)}/change`, change);
+  }
+
+  /** A player's timers, by their times. A change sets and cancels them. */
+  async timers(player: string): Promise<readonly Timer[]> {
+    return (await this.#get<TimerList>(`${playerPath(player)}/timers`)).timers;
+  }
+
+  /** Makes a timer due now, and does not wait for its effect. */
+  fireTimer(player: string, name: string): Promise<TimerDue> {
+    return this.#post(`${playerPath(player)}/timers/${pathSegment(name)}/fire`, {});
+  }
+
+  /** All players, in pages that may be short or empty. One who exists all the while is listed once. */
+  async *players({ after, limit }: Pick<ListOptions, "after" | "limit"> = {}): AsyncGenerator<PlayerList, void> {
+    let cursor = after;
+    do {
+      const page: PlayerList = await this.#get("/v1/players", { after: cursor, limit });
+      cursor = page.next ?? undefined;
+      yield page;
+    } while (cursor !== undefined);
   }
 
   /** Frees a field, with all that is on it. */

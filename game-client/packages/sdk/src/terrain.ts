@@ -21,6 +21,8 @@ type At = (x: number, y: number) => number;
 
 /** The upper half of the seed of every world with continents. */
 const CONTINENTS = 0x1_cea9n;
+/** The upper half of the seed of every flat world. */
+const FLAT = 0x1_f1a7n;
 
 /** The terrain of one world. */
 export class TerrainMap {
@@ -32,7 +34,7 @@ export class TerrainMap {
   }
 }
 
-/** Hills, lakes and woods, which are much the same everywhere. */
+/** Hills, lakes and woods, which are much the same everywhere. A flat world has no lakes and no rocks. */
 function hills(seed: bigint): At {
   const landscape = landscapesOf(seed);
   const highlands = landscape([11, 256]);
@@ -40,15 +42,19 @@ function hills(seed: bigint): At {
   const waters = landscape([7, 190], [5, 66]);
   const warmths = landscape([12, 84], [9, 84], [7, 60], [4, 28]);
   const lowland = 20_000;
-  return (x, y) => {
-    const highland = height(highlands, x, y);
-    if (highland > lowland && Math.abs(height(ridges, x, y) - MIDDLE) < (highland - lowland) >>> 3) return ROCK;
-    if (height(waters, x, y) < 19_500 - (highland >>> 3)) return LAKE;
+  const ground: At = (x, y) => {
     const lie = height(warmths, x, y);
     const warmth = lie - (lie >>> 3) + (((y >>> 4) * 9) >>> 6);
     if (warmth < 28_500) return ICE;
     if (warmth < 33_500) return SNOW;
     return warmth < 38_500 ? TUNDRA : PINE;
+  };
+  if (seed >> 32n === FLAT) return ground;
+
+  return (x, y) => {
+    const highland = height(highlands, x, y);
+    if (highland > lowland && Math.abs(height(ridges, x, y) - MIDDLE) < (highland - lowland) >>> 3) return ROCK;
+    return height(waters, x, y) < 19_500 - (highland >>> 3) ? LAKE : ground(x, y);
   };
 }
 
