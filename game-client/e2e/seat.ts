@@ -23,7 +23,7 @@ export async function sit(
 /** Does the same for a player who has entered before. */
 export async function sitAs(
   context: BrowserContext,
-  cluster: Cluster,
+  cluster: Pick<Cluster, "at">,
   node: number,
   { name, token }: { readonly name: string; readonly token: string },
   place: string,

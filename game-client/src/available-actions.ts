@@ -14,6 +14,16 @@ export function current<Entry extends { readonly retired?: boolean }>(entries: r
   return entries.filter(({ retired }) => !retired);
 }
 
+/** Whether the world has this command. */
+export function hasVerb(rules: messages.Rules | undefined, verb: string): boolean {
+  return !rules?.disabled_verbs?.includes(verb);
+}
+
+/** Whether players of the world can plant anything. */
+export function farms(rules: messages.Rules | undefined): boolean {
+  return hasVerb(rules, "plant") && rules?.crops.length !== 0;
+}
+
 /** The character that lives on new fields: the one that the player chose last, if that is still possible. */
 export function resident({ characters }: messages.Rules, kept: string | undefined): messages.Entry | undefined {
   return current(characters).find(({ name }) => name === kept) ?? current(characters)[0];
@@ -50,8 +60,9 @@ export function compact<Place extends At>(places: readonly Place[], middle: At):
 }
 
 /** The buildings that the panels list, by level. A camp is founded, not built. */
-export function buildable({ buildings, camps }: messages.Rules): messages.Entry[] {
-  return current(buildings)
+export function buildable(rules: messages.Rules): messages.Entry[] {
+  const { buildings, camps } = rules;
+  return current(hasVerb(rules, "build") ? buildings : [])
     .filter(({ name }) => name !== camps?.building)
     .sort((one, other) => (one.level ?? 1) - (other.level ?? 1));
 }

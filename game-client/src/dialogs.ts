@@ -8,6 +8,7 @@ export { showDirectory, visitPlayer } from "./neighbours/directory.ts";
 export { showTimelapse } from "./neighbours/timelapse.ts";
 export { orderNeeds } from "./order-needs.ts";
 export * as account from "./ui/account-actions.ts";
+export { GamePanel } from "./ui/game-panel.ts";
 export { showHelp } from "./ui/help.ts";
 export { showMyLand } from "./ui/my-land.ts";
 export { Orders } from "./ui/orders.ts";

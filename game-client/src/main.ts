@@ -101,7 +101,7 @@ for (const event of ["welcome", "rules"] as const) {
 }
 // Before the game starts, or it would have to connect again.
 const documents = new FieldDocuments(game);
-const sprites = new Sprites();
+const sprites = new Sprites(() => map.repaint());
 const dialog = byId("dialog", HTMLDialogElement);
 const canvas = byId("map", HTMLCanvasElement);
 const spoken = byId("cursor", HTMLParagraphElement);
@@ -184,6 +184,7 @@ const panel = new Panel(byId("panel", HTMLElement), game, sprites, {
   sign: (): string | undefined => late?.sign.text,
   refreshed: (): void => {
     late?.signEditor.refresh();
+    late?.gamePanel.refresh(map.marks.cursor);
     describeChosen();
   },
 });
@@ -221,7 +222,7 @@ let late: LateCards | undefined;
 
 type LateCards = ReturnType<typeof mountCards>;
 
-function mountCards({ Chat, ChosenSign, orderNeeds, Orders, Several, SignEditor, Trades }: Dialogs) {
+function mountCards({ Chat, ChosenSign, GamePanel, orderNeeds, Orders, Several, SignEditor, Trades }: Dialogs) {
   const orders = new Orders(byId("orders", HTMLElement), game, sprites, career, {
     dialog,
     showWhere,
@@ -263,12 +264,13 @@ function mountCards({ Chat, ChosenSign, orderNeeds, Orders, Several, SignEditor,
 
   const sign = new ChosenSign(game, documents, () => panel.refresh());
   const signEditor = new SignEditor(panel.signSlot, game, sign, { possible, say: toast });
+  const gamePanel = new GamePanel(panel.gameSlot, game, documents, { possible, say: toast });
   const chat = new Chat({ ...farm, career }, map);
 
   // The player may have chosen fields meanwhile.
   sign.choose(map.marks.cursor, isViewPushed);
   several.show(map.marks.patch);
-  return { orders, trades, several, sign, signEditor, chat };
+  return { orders, trades, several, sign, signEditor, gamePanel, chat };
 }
 
 function lateCards(dialogs: Dialogs): LateCards {

@@ -1,12 +1,39 @@
 /** The drawings as images. */
 
 import { loadArtwork } from "../lazy.ts";
+import { pictureAddress } from "./picture-address.ts";
+
+const PICTURE_RETRY_MS = 30_000;
 
 /** The drawings as images. */
 export class Sprites {
   #images: ReadonlyMap<string, HTMLImageElement> = new Map();
   #portrait: ((crop: string) => string) | undefined;
   readonly #crops = new Map<string, string>();
+  /** The world's own pictures, by file; `undefined` until one has arrived. */
+  readonly #pictures = new Map<string, HTMLImageElement | undefined>();
+  readonly #arrived: () => void;
+
+  /** `arrived` is called whenever one of the world's own pictures has. */
+  constructor(arrived: () => void = () => {}) {
+    this.#arrived = arrived;
+  }
+
+  /** An entry's own picture, once it has arrived. The first request fetches it. */
+  picture({ picture: file }: { readonly picture?: string }): HTMLImageElement | undefined {
+    if (file === undefined) return undefined;
+    if (this.#pictures.has(file)) return this.#pictures.get(file);
+
+    this.#pictures.set(file, undefined);
+    const image = new Image();
+    image.onload = () => {
+      this.#pictures.set(file, image);
+      this.#arrived();
+    };
+    image.onerror = () => setTimeout(() => this.#pictures.delete(file), PICTURE_RETRY_MS);
+    image.src = pictureAddress(file);
+    return undefined;
+  }
 
   /** Loads and decodes the drawings. The page can begin without them. */
   async load(): Promise<void> {

@@ -357,6 +357,7 @@ export const de: Text = {
   sold: (buyer, field, price) => `${buyer} hat ${field} für ${acorns(price)} gekauft.`,
   tooLate: (owner) => `Zu spät: ${owner} war schneller.`,
   somebody: "jemand anderes",
+  callFailed: "Das hat nicht geklappt.",
   deletedPlayer: "(gelöscht)",
   belongsTo: (owner) => `Dieses Feld gehört ${owner}.`,
   refused: {

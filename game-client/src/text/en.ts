@@ -373,6 +373,7 @@ export const en = {
   tooLate: (owner: string) => `Too late: ${owner} claimed this field first.`,
   somebody: "somebody else",
   deletedPlayer: "(deleted)",
+  callFailed: "That didn’t work.",
   belongsTo: (owner: string) => `This field belongs to ${owner}.`,
   refused: {
     already_owned: "This field is already yours.",

@@ -1,5 +1,6 @@
 /** Creates elements in one line. Text always stays text: nothing that a player wrote is ever treated as markup. */
 
+import { pictureAddress } from "../art/picture-address.ts";
 import type { Sprites } from "../art/sprites.ts";
 import { splitTag } from "../name-tag.ts";
 
@@ -73,12 +74,19 @@ export function playerName(name: string): Node | string {
 }
 
 /** The drawing of an entry of the rule book; its letter, until the drawings have arrived. */
-export function picture(sprites: Sprites, entry: { readonly name: string; readonly glyph: string }): HTMLElement {
+export function picture(
+  sprites: Sprites,
+  entry: { readonly name: string; readonly glyph: string; readonly picture?: string },
+): HTMLElement {
   const { name, glyph } = entry;
-  const address = "grows_on" in entry ? sprites.cropAddress(name) : sprites.address(name);
-  return address
-    ? h("img", { src: address, alt: "", width: "28", height: "28" })
-    : h("span", { class: "glyph", "aria-hidden": "true" }, glyph);
+  const drawn = () => ("grows_on" in entry ? sprites.cropAddress(name) : sprites.address(name));
+  const address = entry.picture === undefined ? drawn() : pictureAddress(entry.picture);
+  const letter = () => h("span", { class: "glyph", "aria-hidden": "true" }, glyph);
+  if (!address) return letter();
+
+  const image = h("img", { src: address, alt: "", width: "28", height: "28" });
+  image.addEventListener("error", () => image.replaceWith(letter()));
+  return image;
 }
 
 /** Sets the text of an element, unless it is already the same. */

@@ -1,6 +1,7 @@
 /** Guides a new player through a first claim or camp, planting, harvest and the first order, and points at what to press. */
 
 import { BLOCK, claimable, type FirstOrder, type Game, TERRAINS } from "@icefarm/sdk";
+import { farms, hasVerb } from "../available-actions.ts";
 import { allows, freeNear } from "../free-field.ts";
 import { firstCrop } from "../hints.ts";
 import { keyOf } from "../holdings.ts";
@@ -156,6 +157,10 @@ export class Guide {
   /** The first step is done once the player has a field, however it was acquired. Something may grow there already. */
   #own(at: At): void {
     if (STEPS[this.#step] !== "claim") return;
+    if (!farms(this.#game.rules)) {
+      this.end();
+      return;
+    }
     this.#step = STEPS.indexOf(this.#game.shown(at.x, at.y).state?.crop ? "harvest" : "plant");
     this.#pointAt(at);
     this.#draw();
@@ -203,6 +208,7 @@ export class Guide {
 
   /** Starts at a site, or at a free field near another place. */
   start({ isSite, host, ...at }: Start): void {
+    if (!hasVerb(this.#game.rules, "claim")) return;
     this.#step = 0;
     this.#host = host === undefined ? undefined : { ...at, name: host };
     this.#followsSites = isSite;
@@ -244,10 +250,11 @@ export class Guide {
       return;
     }
     const steps = this.#game.rules?.first_orders?.length ? STEPS.length : STEPS.length - 1;
+    const count = farms(this.#game.rules) ? text.stepOf(Math.min(steps, this.#step + 1), steps) : "";
     const ready = step === "order" && first && isReady(first) ? first : undefined;
     // Until the order is complete, its card is only that hint.
     this.#root.hidden = step === "order" && !ready && this.#knowsSeveral;
-    this.#say(step, this.#words(step), text.skip, text.stepOf(Math.min(steps, this.#step + 1), steps), ready);
+    this.#say(step, this.#words(step), text.skip, count, ready);
   }
 
   #words(step: (typeof STEPS)[number]): string {

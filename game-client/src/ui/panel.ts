@@ -23,6 +23,8 @@ import type { Sprites } from "../art/sprites.ts";
 import {
   buildable,
   current,
+  farms,
+  hasVerb,
   hindered,
   levelLacked,
   resident,
@@ -103,7 +105,10 @@ const FIRST = ".actions button:not(:disabled, details:not([open]) *), .actions >
 export class Panel {
   /** The place for the owner's sign. It is never rebuilt, because that would interrupt typing. */
   readonly signSlot = h("div", {});
+  /** The place for the world's own facts and buttons. */
+  readonly gameSlot = h("div", {});
   readonly #upper = h("div", {});
+  readonly #middle = h("div", {});
   readonly #lower = h("div", {});
   readonly #root: HTMLElement;
   readonly #game: Game;
@@ -127,7 +132,7 @@ export class Panel {
     root.addEventListener("keydown", (event) => {
       if (event.key === "Escape") wishes.closed();
     });
-    root.replaceChildren(this.#upper, this.signSlot, this.#lower);
+    root.replaceChildren(this.#upper, this.gameSlot, this.#middle, this.signSlot, this.#lower);
     pressOnce(root);
     setInterval(() => this.refresh(), 500);
   }
@@ -239,7 +244,7 @@ export class Panel {
     const { state } = this.#game.shown(at.x, at.y);
     const [owner, site] = [state?.owner, this.#game.site(at.x, at.y)];
     const far = this.#farHome(at, terrain);
-    const isBare = owner === this.#game.player && state?.crop === null;
+    const isBare = owner === this.#game.player && state?.crop === null && farms(rules);
 
     rebuild(this.#root, isSame, () => {
       this.#upper.replaceChildren(
@@ -251,8 +256,9 @@ export class Panel {
         ),
         facts,
         far ? farHomeNote(far, () => this.#wishes.showSite(at)) : "",
-        h("div", { class: "actions", tabindex: "-1" }, ...(claimable(terrain) ? this.#actions(at, rules, ripe) : [])),
       );
+      const actions = claimable(terrain) ? this.#actions(at, rules, ripe) : [];
+      this.#middle.replaceChildren(h("div", { class: "actions", tabindex: "-1" }, ...actions));
       this.#lower.replaceChildren(
         (isBare && site && this.#elsewhere(rules, site)) || "",
         owner ? button(words.timelapse, { class: "quiet more" }, () => this.#wishes.timelapse(owner, at)) : "",
@@ -271,8 +277,10 @@ export class Panel {
     if (!state || state.owner === null) return this.#free(spot);
     if (state.owner !== this.#game.player) return this.#foreign(spot, state, state.owner, ripe);
     const farming = state.crop
-      ? [this.#growing(spot, state, ripe), !ripe && this.#uproot(spot.at)]
-      : this.#planting(spot, state);
+      ? [this.#growing(spot, state, ripe), !ripe && hasVerb(rules, "uproot") && this.#uproot(spot.at)]
+      : farms(rules)
+        ? this.#planting(spot, state)
+        : [];
     const founding = room.needsCamp ? this.#founding(spot) : [];
     return [...farming, ...founding, this.#building(spot, state), this.#selling(spot, state, state.owner)];
   }
@@ -284,6 +292,7 @@ export class Panel {
     if (keeper !== undefined) return [note(text.reservedFor(keeper))];
     if (room.needsCamp) return this.#founding(spot);
     const obstacle = room.toClaim(offset);
+    if (!hasVerb(rules, "claim")) return [];
     return obstacle ? [note(hindered(obstacle, rules))] : this.#claiming(spot);
   }
 
@@ -315,7 +324,7 @@ export class Panel {
     const { at, rules, room } = spot;
     const obstacle = room.toBuy();
     // With a full allowance, a field can still be swapped for another one.
-    const trades = obstacle !== "no_camp" && !isCamp(state, rules);
+    const trades = obstacle !== "no_camp" && !isCamp(state, rules) && hasVerb(rules, "offer_trade");
     return [
       ...this.#buying(spot, state),
       !ripe && this.#helping(spot, state),
@@ -328,7 +337,7 @@ export class Panel {
   }
 
   #buying({ at, rules, room }: Spot, { price, version }: FieldState): Part[] {
-    if (price === null) return [];
+    if (price === null || !hasVerb(rules, "buy")) return [];
     const obstacle = room.toBuy();
     if (obstacle) return [note(obstacle === "no_camp" ? hindered(obstacle, rules) : text.noRoomToBuy)];
     this.#bid.shows(price);
@@ -341,7 +350,7 @@ export class Panel {
   }
 
   #helping({ at, rules, room }: Spot, state: FieldState): Part {
-    if (!rules.helping || !state.crop) return undefined;
+    if (!rules.helping || !state.crop || !hasVerb(rules, "tend")) return undefined;
     if (room.held === 0) return note(text.helpNeedsLand);
     if (!this.#wishes.mayTend(at, state)) return undefined;
 
@@ -356,6 +365,7 @@ export class Panel {
   }
 
   #growing({ at, rules, site }: Spot, state: FieldState, ripe: boolean): Part {
+    if (!hasVerb(rules, ripe ? "harvest" : "tend")) return undefined;
     if (ripe) return this.#deed(at, text.harvest(grouped(harvestOf(state, rules, site))), { do: "harvest" }, "primary");
     if (!state.crop || !this.#wishes.mayTend(at, state)) return undefined;
 
@@ -507,6 +517,7 @@ export class Panel {
         this.#wishes.give(at, { do: "abandon" });
     });
     if (isCamp(state, rules)) {
+      if (!hasVerb(rules, "abandon")) return undefined;
       const stays = whyNotAbandon(state, room, rules);
       return section(text.sell, stays ? note(stays) : h("div", { class: "selling" }, abandon));
     }
@@ -520,6 +531,10 @@ export class Panel {
     const trade = button(text.putIn, { "data-do": "trade" }, () => this.#wishes.trade(at, owner));
     const send = h("button", { type: "submit", "data-do": "offer", disabled }, text.offer);
     const selling = form({ class: "selling" }, () => void offer(), price, send, withdraw);
-    return section(text.sell, selling, h("div", { class: "selling" }, trade, abandon));
+    const others = [hasVerb(rules, "offer_trade") && trade, hasVerb(rules, "abandon") && abandon].filter(
+      (it) => it !== false,
+    );
+    const parts = [hasVerb(rules, "offer") && selling, others.length > 0 && h("div", { class: "selling" }, ...others)];
+    return parts.some(Boolean) && section(text.sell, ...parts.filter((it) => it !== false));
   }
 }

@@ -11,7 +11,7 @@ import {
   type Room,
 } from "@icefarm/sdk";
 import type { Sprites } from "../art/sprites.ts";
-import { compact, hindered, mostAtOnce, resident } from "../available-actions.ts";
+import { compact, hasVerb, hindered, mostAtOnce, resident } from "../available-actions.ts";
 import { cornerOf } from "../holdings.ts";
 import { character } from "../keep.ts";
 import type { Patch } from "../map/marks.ts";
@@ -136,18 +136,22 @@ export class Several {
     if (shape === this.#shape || isPressed(this.#root, () => this.refresh())) return;
     this.#shape = shape;
 
-    const buttons = (actions: readonly Action[]) => actions.map((action) => this.#button(action));
+    const offered = (actions: readonly Action[]) => actions.filter(({ deed }) => hasVerb(rules, deed.do));
+    const buttons = (actions: readonly Action[]) => offered(actions).map((action) => this.#button(action));
     const folded = (title: string, actions: readonly Action[]) =>
-      actions.length > 0 && section(title, h("div", { class: "list" }, ...buttons(actions)));
+      offered(actions).length > 0 && section(title, h("div", { class: "list" }, ...buttons(actions)));
     const terrains = open.map(({ site }) => site?.terrain ?? "");
     const changed = ({ name }: messages.Entry) => {
       this.#character = name;
       this.refresh();
     };
-    const forSale = sellable(own, rules);
+    const mayPart = ["offer", "offer_trade", "abandon"].some((verb) => hasVerb(rules, verb));
+    const forSale = mayPart ? sellable(own, rules) : [];
     const parts = [
       ...buttons(groups.first),
-      open.length > 0 && characterPicker(this.#sprites, { rules, terrains, chosen, changed }),
+      open.length > 0 &&
+        hasVerb(rules, "claim") &&
+        characterPicker(this.#sprites, { rules, terrains, chosen, changed }),
       ...buttons(groups.farming),
       folded(text.laterCrops, groups.later),
       folded(text.build, groups.building),
@@ -207,8 +211,10 @@ export class Several {
     );
     const trade =
       places.length <= MOST_TRADED &&
+      hasVerb(rules, "offer_trade") &&
       button(says.tradeSeveral(count), { class: "row" }, () => this.#wishes.trade(places));
-    return [form({ class: "selling" }, () => void offer(), price, send), h("div", { class: "list" }, trade, ...others)];
+    const priced = hasVerb(rules, "offer") ? [form({ class: "selling" }, () => void offer(), price, send)] : [];
+    return [...priced, h("div", { class: "list" }, trade, ...others)];
   }
 
   #fields({ x, y, w, h }: Patch): readonly Found[] {

@@ -5,7 +5,7 @@ import type { Sprites } from "../../art/sprites.ts";
 import { blend, css, type Rgb } from "../palette.ts";
 import { type Context, line, oval, pick, SIDE, type Stamp, shape } from "./brush.ts";
 
-type Entry = Pick<messages.Entry, "name" | "glyph">;
+type Entry = Pick<messages.Entry, "name" | "glyph" | "picture">;
 
 const PAINTS: readonly [Rgb, ...Rgb[]] = [
   [196, 78, 62],
@@ -28,12 +28,30 @@ export class Figures {
     return this.#standing(name, name, wide, () => {});
   }
 
+  /** The entry's own picture, if it has one that has arrived. It keeps its proportions, and is never mirrored. */
+  pictured(entry: Entry, wide: number): Stamp | undefined {
+    const image = this.#sprites.picture(entry);
+    if (!image) return undefined;
+
+    const ratio = image.naturalWidth / image.naturalHeight || 1;
+    const [w, h] = [SIDE * Math.min(1, ratio), SIDE / Math.max(1, ratio)];
+    return this.#standing(`picture ${entry.picture}`, "", wide, (to) =>
+      to.drawImage(image, (SIDE - w) / 2, SIDE - h, w, h),
+    );
+  }
+
   building(entry: Entry, wide: number): Stamp {
-    return this.#standing(`building ${entry.name} ${entry.glyph}`, entry.name, wide, (to) => cottage(to, entry));
+    return (
+      this.pictured(entry, wide) ??
+      this.#standing(`building ${entry.name} ${entry.glyph}`, entry.name, wide, (to) => cottage(to, entry))
+    );
   }
 
   /** The drawings face west. */
   animal(entry: Entry, wide: number, facesEast: boolean): Stamp {
+    const own = this.pictured(entry, wide);
+    if (own) return own;
+
     const stamp = this.#standing(`animal ${entry.name} ${entry.glyph}`, entry.name, wide, (to) => critter(to, entry));
     if (!facesEast || !this.#sprites.image(entry.name)) return stamp;
 

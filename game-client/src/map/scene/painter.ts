@@ -109,7 +109,7 @@ export class Painter {
     paintBackFence(brush, fence);
 
     this.#buildingsInRow(brush, near, 0);
-    if (crop) brush.stamp(plants(crop, grown, state.structures.length > 0));
+    if (crop && !this.#picturedCrop(brush, state, grown)) brush.stamp(plants(crop, grown, state.structures.length > 0));
     if (animal) brush.stamp(animal.stamp, animal.x, animal.y);
 
     paintFrontFence(brush, fence);
@@ -124,13 +124,21 @@ export class Painter {
       // Straw alone would not stand out on the player's own land, which is gold.
       if (grown === STAGES) brush.fill("#fffbe0", { x: 4, y: 4, w: 24, h: 24 });
       brush.stamp(inset(bed({ west: false, east: false, isRipe: grown === STAGES })));
-      brush.stamp(inset(plants(crop, grown, false)));
+      if (!this.#picturedCrop(brush, state, grown)) brush.stamp(inset(plants(crop, grown, false)));
     }
 
     const [building] = this.#buildings(state);
     const wide = crop ? 22 : SIDE;
     if (building) brush.stamp(this.#figures.building(building, wide), SIDE / 2, wide);
     if (animal) brush.stamp(animal.stamp, animal.x, animal.y);
+  }
+
+  /** Paints a crop that has a picture of its own, which grows with it. Returns whether it has one. */
+  #picturedCrop(brush: Brush, { crop }: FieldState, grown: number): boolean {
+    const entry = this.#rules.crops[crop?.kind ?? -1];
+    const stamp = entry && this.#figures.pictured(entry, 10 + (16 * grown) / STAGES);
+    if (stamp) brush.stamp(stamp, SIDE / 2, 29);
+    return stamp !== undefined;
   }
 
   /** An animal has a pasture to itself, and keeps to one side of anything else. */
