@@ -185,7 +185,7 @@ impl Land {
             other => other.clone(),
         };
         if let Some(name) = &prepared.fired {
-            self.timers_mut().note_outcome(&player, name, reported);
+            self.timers_mut().note_outcome(prepared.time, &player, name, reported);
         }
         let Some(request) = &prepared.request else { return conclude(self) };
 

@@ -17,6 +17,8 @@ use world::{Change, Millis, Outcome, PlayerName, Rejection, Timer, TimerEdit, Ti
 
 /// The most rows that one read of due timers loads.
 const MAX_DUE: usize = 64;
+/// The longest pause after a lost race. The pause that an outage of the game server has built up says nothing about that.
+const RACE_PAUSE_MS: u64 = 1_000;
 
 impl Land {
     /// Applies one attempt at a timer.
@@ -27,7 +29,8 @@ impl Land {
             return Err(ActionRejection::Change(Rejection::NoSuchTimer));
         }
         self.timers_mut().update_timer(&player, name, |timer| {
-            (timer.next_attempt, timer.rejection) = (now.plus(timer.next_pause_ms()), None);
+            timer.next_attempt = now.plus(timer.next_pause_ms());
+            timer.rejection.take_if(|_| *answer == TimerAnswer::Missing);
             timer.attempts = timer.attempts.saturating_add(1);
         });
 
@@ -46,7 +49,7 @@ impl Land {
         });
 
         let outcome = outcome.unwrap_or_else(Outcome::Rejected);
-        self.timers_mut().note_outcome(&player, name, &outcome);
+        self.timers_mut().note_outcome(now, &player, name, &outcome);
         action_outcome(outcome)
     }
 
@@ -150,10 +153,15 @@ impl TimersMut<'_> {
         });
     }
 
-    /// Records why a timer's change was rejected, for the game server's next attempt and for support.
-    pub(super) fn note_outcome(&mut self, player: &PlayerName, name: &TimerName, outcome: &Outcome) {
+    /// Records why the change of a timer's attempt at `time` was rejected, for the game server's next attempt and for support.
+    pub(super) fn note_outcome(&mut self, time: Millis, player: &PlayerName, name: &TimerName, outcome: &Outcome) {
         if let Outcome::Rejected(rejection) = outcome {
-            self.update_timer(player, name, |timer| timer.rejection = Some(Box::new(*rejection)));
+            self.update_timer(player, name, |timer| {
+                let is_new = timer.rejection.replace(Box::new(*rejection)).is_none_or(|last| *last != *rejection);
+                if is_new && rejection.is_conflict() {
+                    timer.next_attempt = timer.next_attempt.min(time.plus(RACE_PAUSE_MS));
+                }
+            });
         }
     }
 

@@ -176,6 +176,23 @@ fn a_timer_stays_if_the_second_shard_rejects_its_change() {
 }
 
 #[test]
+fn after_an_outage_a_lost_race_is_retried_soon_but_a_hopeless_condition_is_not() {
+    let mut game = Game::new();
+    let timer = game.set("close", 0);
+    for _ in 0..10 {
+        game.fire(&timer, TimerAnswer::Missing).unwrap();
+        game.wait(300_000);
+    }
+
+    let stale = Change::on(game.sid, write("pack", "1").expecting(7));
+    for due in [1, 0] {
+        game.fire(&timer, TimerAnswer::Done(stale.clone())).unwrap_err();
+        game.wait(1_000);
+        assert_eq!(game.due().len(), due);
+    }
+}
+
+#[test]
 fn the_limit_counts_the_timers_of_waiting_changes_and_allows_replacements() {
     let mut game = Game::new();
     let first = game.set("0", 0);
