@@ -50,6 +50,10 @@ fn parse_name(text: &str) -> Result<String, String> {
 }
 
 pub async fn run(session: &Session<'_>, args: &CallArgs) -> Result<(), Failure> {
+    let player = session.client.player(session.require_player()?.as_str());
+    let registered = async { super::command::register(&player?).await };
+    registered.await.map_err(|error| session.explain(&format!("call {}", args.name), &error))?;
+
     let (status, body) = post(session, args).await?;
     let Answer { result, reason, counter, message, detail } = serde_json::from_slice(&body).unwrap_or_default();
     // A game's own values pass through unchanged.

@@ -205,7 +205,7 @@ pub async fn run(session: &Session<'_>, typed: &FieldCommand) -> Result<(), Fail
 }
 
 /// Registers the player, and welcomes a new one.
-async fn register(player: &Player) -> Result<(), Error> {
+pub(super) async fn register(player: &Player) -> Result<(), Error> {
     if let Outcome::Registered { player: wallet, new: true } = player.submit(Command::Register).await?.outcome {
         eprintln!("welcome, {}: your wallet holds {} acorns", player.name(), wallet.acorns);
     }

@@ -160,6 +160,7 @@ fn a_rivals_siege_takes_a_field_and_the_owners_inbox_shows_what_she_may_read() {
 fn a_rejection_names_the_counter_that_is_short() {
     let (cluster, _server) = start("short-counter");
     let sid = Api::enter(&cluster, N1, "sid");
+    let _ = cluster.cli().words("call act {} --as newcomer").expect(0).mentions(&["welcome"]);
     let add = |amounts: &str| format!(r#"{{"documents":{{"pack":{{"add":{amounts}}}}}}}"#);
     let _ = cluster.cli().words(&format!("call act {} --as sid", add(r#"{"iron":50,"troops":2}"#))).expect(0);
 
