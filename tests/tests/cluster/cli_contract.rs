@@ -292,6 +292,7 @@ fn every_verb_explains_itself_and_the_examples_in_the_help_work() {
         "admin rotate",
         "admin ok-to-stop",
         "admin rolling-restart",
+        "call",
         "channel follow",
         "events",
         "ranking",

@@ -68,7 +68,11 @@ fn the_first_logged_answer_to_a_call_wins_whatever_the_server_says_later() {
 
     assert_eq!(sid.get("/v1/me").expect(200)["player"]["acorns"], 93);
     let asked: Value = must(serde_json::from_slice(&server.requests()[0].body));
-    assert_eq!(asked, json!({"type": "call", "name": "spend", "player": "sid", "arguments": {"doses": 1}}));
+    let (time_ms, id) = (asked["time_ms"].as_u64().unwrap(), cluster.profile().cluster.to_string());
+    assert_eq!(
+        asked,
+        json!({"type": "call", "name": "spend", "player": "sid", "arguments": {"doses": 1}, "time_ms": time_ms, "cluster": id})
+    );
 }
 
 #[test]
