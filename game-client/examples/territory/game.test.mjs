@@ -92,3 +92,20 @@ test("a siege voids the field's auction, and the bid comes back", async () => {
   assert.equal(await ownerOf(field), cleo.name);
   assert.deepEqual(await Promise.all([anna, ben].map(coinsOf)), [500, 500]);
 });
+
+test("a deleted player's siege and bid do not block the field", async () => {
+  const [anna, gone, cleo] = [await player(), await player(), await player()];
+  const field = await fieldOf(anna);
+
+  await anna.calls.call("auction", field);
+  for (const call of ["bid", "besiege"]) await gone.calls.call(call, field);
+  await world.service.delete(gone.name);
+  while ((await world.service.account(gone.name)).status !== "deleted");
+
+  await fireAll(anna);
+  await anna.calls.call("auction", field);
+  assert.equal((await world.documents.read(field, "escrow", STRONG)).value, null);
+  await cleo.calls.call("besiege", field);
+  await fireAll(cleo);
+  assert.equal(await ownerOf(field), cleo.name);
+});

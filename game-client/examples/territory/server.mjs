@@ -3,7 +3,7 @@
 // Its environment is that of ../fertiliser/server.mjs.
 
 import { createServer } from "node:http";
-import { Api, Documents, gameServer, onGrid } from "@icefarm/sdk";
+import { Api, ApiError, Documents, gameServer, onGrid } from "@icefarm/sdk";
 import { Webhook } from "standardwebhooks";
 
 /** @import { CallAnswer, CallRequest, TimerRequest } from "@icefarm/sdk" */
@@ -48,18 +48,19 @@ function finishFort({ x, y }) {
 async function besiege({ player, x, y, now }) {
   const [[fort, siege], { field }] = await Promise.all([read(x, y, "fort", "siege"), api.readField(x, y, STRONG)]);
   if (!field.owner || field.owner === player) return { refuse: "Only another player's field can be besieged." };
-  if (siege.value) return { refuse: "This field is under siege already." };
+  if (siege.value && (await exists(siege.value.by))) return { refuse: "This field is under siege already." };
 
   const until_ms = now + SIEGE_MS * (1 + (fort.value?.level ?? 0));
-  const documents = { siege: { version: 0, value: { by: player, until_ms } } };
+  const documents = { siege: { version: siege.version, value: { by: player, until_ms } } };
   const timers = { [`siege.${x}.${y}`]: { at_ms: until_ms, arguments: { x, y } } };
   return { change: { charge: COSTS.siege, timers, field: { x, y, owner: field.owner, documents } } };
 }
 
 /** @param {Move} move @returns {Promise<CallAnswer>} */
-async function relieve({ player, x, y }) {
+async function relieve({ player, x, y, now }) {
   const [siege] = await read(x, y, "siege");
   if (!siege.value) return { refuse: "This field is not under siege." };
+  if (siege.value.until_ms <= now) return { refuse: "It is too late to break this siege." };
 
   const documents = { siege: { version: siege.version, value: null } };
   return { change: { charge: COSTS.relief, field: { x, y, owner: player, documents } } };
@@ -77,11 +78,17 @@ async function endSiege({ player, x, y, rejected = "" }) {
 
 /** @param {Move} move @returns {Promise<CallAnswer>} */
 async function auction({ player, x, y, now }) {
-  const [open] = await read(x, y, "auction");
+  const [open, escrow] = await read(x, y, "auction", "escrow");
   if (open.value) return { refuse: "This field is up for auction already." };
 
+  const paid = new Map(escrow.value);
+  for (const bidder of paid.keys()) if (!(await exists(bidder))) paid.delete(bidder);
+
   const until_ms = now + AUCTION_MS;
-  const documents = { auction: { version: 0, value: { seller: player, bid: 0, until_ms } } };
+  const documents = {
+    auction: { version: 0, value: { seller: player, bid: 0, until_ms } },
+    escrow: write(escrow, paid),
+  };
   const timers = { [`close.${x}.${y}`]: { at_ms: until_ms, arguments: { x, y } } };
   return { change: { timers, field: { x, y, owner: player, documents } } };
 }
@@ -130,6 +137,16 @@ async function refund({ player, x, y }) {
   paid.delete(player);
   const documents = { auction: { version: open.version }, escrow: write(escrow, paid) };
   return { change: { grant, field: { x, y, documents } } };
+}
+
+/** A deletion removes a player's timers, so others clear that player's sieges and bids. @param {string} player */
+async function exists(player) {
+  try {
+    return Boolean(await api.readPlayer(player, STRONG));
+  } catch (error) {
+    if (error instanceof ApiError && error.kind === "no-such-player") return false;
+    throw error;
+  }
 }
 
 /** @param {{ version: number }} escrow @param {Map<string, number>} paid */

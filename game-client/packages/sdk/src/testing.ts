@@ -58,7 +58,7 @@ export interface TestWorld {
   readonly directory: string;
   readonly env: ServerEnvironment;
   readonly api: Api;
-  /** These two may read and write everything, and grant, charge and take. */
+  /** These two may read and write everything, grant, charge and take, and show, ban and delete accounts. */
   readonly service: Service;
   readonly documents: Documents;
   player(name: string): Promise<TestPlayer>;
@@ -101,7 +101,10 @@ export async function startWorld(options: WorldOptions): Promise<TestWorld> {
       ];
       return (await promisify(execFile)(program, words)).stdout.trim();
     };
-    const [reader, token] = await Promise.all([issue("read"), issue("read,write,grant,charge,take")]);
+    const [reader, token] = await Promise.all([
+      issue("read"),
+      issue("read,write,grant,charge,take,show,ban,unban,delete"),
+    ]);
 
     const env = {
       ICEFARM_GATEWAYS: gateways.join(),
