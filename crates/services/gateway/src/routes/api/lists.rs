@@ -20,7 +20,9 @@ use shares::CallerId;
 use std::fmt::Display;
 use std::str::FromStr;
 use std::sync::Arc;
-use utoipa::{IntoParams, ToSchema};
+use utoipa::openapi::schema::AnyOfBuilder;
+use utoipa::openapi::{Ref, RefOr, Schema};
+use utoipa::{IntoParams, PartialSchema, ToSchema};
 use world::rules::logic::HolderKind;
 
 const DEFAULT_LISTED: u32 = 100;
@@ -45,11 +47,28 @@ impl ListParams {
 }
 
 /// A page of a collection on keys, or on players.
-#[derive(Serialize, ToSchema)]
+#[derive(Serialize)]
 #[serde(untagged)]
 enum CollectionPage {
     OnKeys(DocumentList),
     OnPlayers(PlayerDocumentList),
+}
+
+/// An empty page fits both kinds, which the derived `oneOf` would forbid.
+impl PartialSchema for CollectionPage {
+    fn schema() -> RefOr<Schema> {
+        let [on_keys, on_players] = [DocumentList::name(), PlayerDocumentList::name()].map(Ref::from_schema_name);
+        Schema::AnyOf(AnyOfBuilder::new().item(on_keys).item(on_players).build()).into()
+    }
+}
+
+impl ToSchema for CollectionPage {
+    fn schemas(schemas: &mut Vec<(String, RefOr<Schema>)>) {
+        schemas.push((DocumentList::name().into(), DocumentList::schema()));
+        schemas.push((PlayerDocumentList::name().into(), PlayerDocumentList::schema()));
+        DocumentList::schemas(schemas);
+        PlayerDocumentList::schemas(schemas);
+    }
 }
 
 /// A page of all players, for a service that may `read`.
