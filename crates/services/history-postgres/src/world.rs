@@ -271,7 +271,7 @@ fn is_lazy(key: &[u8]) -> bool {
 
 /// Whether a layer has less than the whole page.
 fn is_prefix(key: &[u8], page: &[u8]) -> bool {
-    PageKey::needed(key, &[]).is_some() || page.len() <= land::FORMAT_BYTES && is_lazy(key)
+    PageKey::needed(key, &[]).is_some() || LazyPage::is_row_summary(key, page)
 }
 
 fn layout(evicts_rows: bool) -> NeededPrefix {
@@ -346,4 +346,11 @@ fn large_pages_end_a_statement_early() {
     let page = |bytes| (Bytes::new(), Some(Bytes::from(vec![0; bytes])));
     let pages = [1, 1, 1, STATEMENT_BYTES / 2, STATEMENT_BYTES / 2, 2 * STATEMENT_BYTES, 1].map(page);
     assert!(batches(&pages, 3).map(<[_]>::len).eq([3, 2, 1, 1]));
+}
+
+#[test]
+fn the_summary_of_a_players_timers_is_not_taken_for_their_page() {
+    let (key, page) = (PageKey::Timers(world::timer::TimersId(1)).to_bytes(), [1; 100]);
+    let summary = &page[..LazyPage::needed(&key, &page).expect("the page is lazy")];
+    assert!(is_prefix(&key, summary) && !is_prefix(&key, &page));
 }

@@ -33,6 +33,11 @@ impl LazyPage {
     pub fn needed(key: &[u8], page: &[u8]) -> Option<usize> {
         Parts::needed_of_row(*key.first()?, page).or_else(|| PageKey::needed(key, page))
     }
+
+    /// Whether `bytes` are only the summary of a paged row, and not its whole page.
+    pub fn is_row_summary(key: &[u8], bytes: &[u8]) -> bool {
+        key.first().and_then(|tag| Parts::summary_bytes(*tag)).is_some_and(|most| bytes.len() <= most)
+    }
 }
 
 impl Land {

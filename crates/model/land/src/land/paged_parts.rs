@@ -74,6 +74,14 @@ macro_rules! paged_parts {
                 None
             }
 
+            /// See [`PagedRow::SUMMARY_BYTES`]; `None` if no paged table has this tag.
+            fn summary_bytes(tag: u8) -> Option<usize> {
+                $(if tag == <$type as Paged>::Row::TAG {
+                    return Some(<$type as Paged>::Row::SUMMARY_BYTES);
+                })+
+                None
+            }
+
             /// See [`PagedRow::needed_len`]; `None` if no paged table has this tag.
             fn needed_of_row(tag: u8, page: &[u8]) -> Option<usize> {
                 $(if tag == <$type as Paged>::Row::TAG {
