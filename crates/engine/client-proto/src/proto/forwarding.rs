@@ -14,14 +14,14 @@ impl ClientProto {
     #[inline]
     pub(super) fn should_forward(&self, part: &Part, node: NodeId) -> bool {
         let Target::Bucket(bucket) = part.target else { return false };
-        part.asks_leader()
-            && part.only.is_none()
-            && self
-                .routes
-                .row(bucket)
-                .leader
-                .is_some_and(|leader| leader != node && self.nodes.is_out_of_reach(self.now, leader))
-            && self.nodes.reads(node) >= FeatureLevel::SEVENTH
+        let needs_relay = || {
+            let row = self.routes.row(bucket);
+            // The voters in reach may know of no leader, while another node reaches it.
+            let is_last_resort = !part.retries.cut_off.is_empty() && !row.voters.contains(&node);
+            is_last_resort
+                || row.leader.is_some_and(|leader| leader != node && self.nodes.is_out_of_reach(self.now, leader))
+        };
+        part.asks_leader() && part.only.is_none() && needs_relay() && self.nodes.reads(node) >= FeatureLevel::SEVENTH
     }
 
     /// The node that has last forwarded to the leader of `row`, if that is still out of reach.

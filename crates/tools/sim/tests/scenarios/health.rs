@@ -58,3 +58,8 @@ fn a_former_voter_that_reaches_only_the_new_leader_redirects_its_clients() {
     assert_eq!((cluster.stats().seen_unserved, cluster.stats().seen_served), (0, 5));
     recover_and_check(&mut cluster);
 }
+
+#[test]
+fn a_client_is_served_through_a_non_voter_if_its_only_voter_knows_no_way_to_the_leader() {
+    assert_eq!(sim::run::run(Plan::of_seed(7_431_713), false).failure, None);
+}
