@@ -462,7 +462,8 @@ impl ClientProto {
     fn ask_for_relay(&mut self, key: Key, node: NodeId) {
         let closest = self.nodes.closest(self.options.home, Some(node));
         let may_know = |other: &NodeId| !self.votes(key, *other) && self.nodes.is_responsive(*other);
-        let non_voter = closest.filter(|closest| self.votes(key, node) && may_know(closest));
+        let was_closest = !self.votes(key, node) && self.nodes.closest(self.options.home, None) == Some(node);
+        let non_voter = closest.filter(|closest| !was_closest && may_know(closest));
         let part = self.parts.get_mut(key).expect("the caller has seen it");
         if part.only.is_none() && non_voter.is_some_and(|next| part.retries.follow(next)) {
             self.parts.make_ready(key);
