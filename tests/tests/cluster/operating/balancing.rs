@@ -47,6 +47,10 @@ fn a_transfer_pins_only_its_shard_and_balancing_pauses_only_on_purpose() {
     let api = operator_api(&cluster);
     let controls = |is_paused: bool, pinned: &[u32]| json!({ "is_balancing_paused": is_paused, "pinned": pinned, "restart": null });
 
+    // Until a new node has heard the levels of all others, it treats a transfer as earlier releases do.
+    for node in cluster.nodes() {
+        cluster.wait_metric(node, "icefarm_feature_level", |level| level >= 6);
+    }
     let other = if cluster.operator().led_by(N1).contains(&ShardId(2)) { N2 } else { N1 };
     cli.retry(&format!("admin transfer-leader 2 {other}"));
     await_status(&cluster, "/controls", &controls(false, &[2]));
