@@ -21,6 +21,8 @@ use world::{Bucket, FeatureLevel};
 const SETTLING_TIME: Micros = Micros::from_secs(9);
 /// How long the remaining nodes may take to serve again. Duelling candidates back off for seconds.
 const FAILOVER_TIME: Micros = Micros::from_secs(12);
+/// In slots. A slow disk may need a second for the pages of each.
+const LONG_BACKLOG: u64 = 100;
 const SAMPLE_INTERVAL: Micros = Micros::from_ms(250);
 /// The connection on which the check asks, and whose answers it takes at once.
 const ADVISER: ConnId = ConnId(1 << 60);
@@ -108,7 +110,17 @@ impl Cluster {
         let mut spared: BTreeMap<_, _> = current.map(|view| (view.shard, view.buckets.0)).collect();
         let rehearsal = rehearse(snapshot, &scenario, &mut |_| ()).expect("only a policy can be refused");
         rehearsal.stopped.iter().for_each(|stopped| _ = spared.remove(&stopped.shard));
+        spared.retain(|shard, _| !self.are_survivors_behind(*shard, nodes));
         spared.into_values().collect()
+    }
+
+    /// Whether every replica outside `lost` has a long backlog. `ok-to-stop` refuses then. A rehearsal only says that a quorum remains,
+    /// which on a slow disk may take longer than [`FAILOVER_TIME`] to serve.
+    fn are_survivors_behind(&self, shard: placement::ShardId, lost: &BTreeSet<NodeId>) -> bool {
+        let applied = || self.awake_machines().filter_map(|it| Some((it.id(), it.replica(shard)?.applied().0)));
+        let newest = applied().map(|(_, slot)| slot).max().unwrap_or(0);
+        let surviving = applied().filter(|(node, _)| !lost.contains(node)).map(|(_, slot)| slot).max();
+        surviving.is_some_and(|slot| newest - slot > LONG_BACKLOG)
     }
 
     fn snapshot(&mut self) -> Option<ClusterSnapshot> {

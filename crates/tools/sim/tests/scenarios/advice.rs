@@ -92,3 +92,8 @@ fn rehearsal_covers_no_shard_whose_voters_have_changed_since_its_snapshot() {
         assert!(cluster.spared_by_advice(&[N2, N4].into()).is_empty(), "phase {phase}");
     }
 }
+
+#[test]
+fn a_rehearsal_promises_no_time_if_all_survivors_have_a_long_backlog() {
+    assert_eq!(sim::run::run(Plan::of_seed(7_434_061), false).failure, None);
+}
