@@ -18,7 +18,7 @@ use generator::{Failure, Missed, closed_loop};
 use std::time::{Duration, Instant};
 use tokio::time::sleep;
 use world::timer::Schedule;
-use world::{Change, Command, Json, Millis, PlayerName, TimerEdit, counters};
+use world::{Change, Command, Json, PlayerName, TimerEdit, counters};
 
 const COLLECTION: &str =
     "[[collections]]\nname = 'pack'\non = 'player'\nread = 'owner'\nwrite = 'service'\nmax_bytes = 64\n\n[rules]\n";
@@ -85,7 +85,8 @@ pub async fn bench(args: &TimersArgs) -> Result<(), Failure> {
     all_arrive(&crowd, args.players).await?;
     crowd.begin_play();
 
-    let (time, due) = (Duration::from_secs(args.seconds), args.due.min(args.owners));
+    let time = Duration::from_secs(args.seconds);
+    let due = args.due.min(args.owners);
     let backlog = drain(&bed.client, &crowd, &server, due, 2 * per_change * due + time, time).await?;
     eprintln!("watching single timers");
     let delays = try_join_all((0..PROBES).map(|nth| probe(&bed.client, nth, time))).await?.concat();
@@ -129,7 +130,8 @@ async fn drain(
     let before = crowd.take_tally();
 
     wait_until("the timers have drained", DRAIN_TIMEOUT, async || Ok(server.answers() >= due.into())).await?;
-    let (took, during) = (midnight.elapsed(), crowd.take_tally());
+    let took = midnight.elapsed();
+    let during = crowd.take_tally();
     let all_counted = async || Ok(counts(client).await? == vec![1; due as usize]);
     wait_until("each timer has taken effect once", Duration::from_mins(1), all_counted).await?;
 
@@ -160,10 +162,13 @@ async fn counts(client: &Client) -> Result<Vec<i64>, Failure> {
 
 /// The milliseconds from each timer's time until a strong read has shown its end.
 async fn probe(client: &Client, nth: u32, time: Duration) -> Result<Vec<f64>, Failure> {
-    let (began, service, mut delays) = (Instant::now(), client.service(), Vec::new());
+    let began = Instant::now();
+    let service = client.service();
+    let mut delays = Vec::new();
     while began.elapsed() < time {
         let pause = 500 + 10 * u64::from(nth);
-        let (due, at): (Instant, Millis) = (Instant::now() + Duration::from_millis(pause), client.time().plus(pause));
+        let due = Instant::now() + Duration::from_millis(pause);
+        let at = client.time().plus(pause);
         let mut change = Change::default();
         change.timers.push(TimerEdit::set(timer("probe"), Schedule::At(at), Json::null()));
         service.change(name(nth), change, None).await?;
@@ -178,7 +183,8 @@ async fn probe(client: &Client, nth: u32, time: Duration) -> Result<Vec<f64>, Fa
 }
 
 async fn set_timers(client: &Client, owners: u32, edits: Vec<TimerEdit>) -> Result<(), Failure> {
-    let (service, mut change) = (client.service(), Change::default());
+    let service = client.service();
+    let mut change = Change::default();
     change.timers = edits;
     let set = |nth| service.change(name(nth), change.clone(), None).map_ok(drop);
     Ok(stream::iter(0..owners).map(set).buffer_unordered(IN_FLIGHT).try_collect().await?)

@@ -99,7 +99,8 @@ pub async fn short_lived_token(
         Failure::machine(error)
             .hint(format!("this takes a profile of {player}, or the one where the cluster was founded"))
     })?;
-    let (issued, details) = (now(), look_up(client, player).await.1.unwrap_or_default());
+    let issued = now();
+    let details = look_up(client, player).await.1.unwrap_or_default();
     let token = Token::new(profile.cluster, Subject::Player(player), issued);
     Ok(key.issue(&Token { expires: Some(issued.plus(LIFETIME_MS)), details, ..token }))
 }

@@ -77,7 +77,8 @@ pub async fn make<E>(process: &dyn Process, caller: &dyn Caller<E>, call: Call<'
     let (claimed, mut answered) = join(caller.claim_key(), caller.ask(attempt.message_id())).await;
     claimed?;
 
-    let (mut began, mut conflicted) = (attempt.call_began, None);
+    let mut began = attempt.call_began;
+    let mut conflicted = None;
     loop {
         let (answer, message) = match answered {
             Ok(answered) => answered,

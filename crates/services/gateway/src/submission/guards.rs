@@ -149,7 +149,8 @@ async fn consult(server: &GameServer, rules: &RuleBook, player: &Player, command
 
 /// Returns one ruling for each question.
 async fn ask(server: &GameServer, guard: &Guard, player: PlayerName, questions: &[Question]) -> Vec<Ruling> {
-    let (id, topic) = (|| fastrand::u128(..), Topic { kind: RequestKind::Guard, name: &guard.verb, player });
+    let id = || fastrand::u128(..);
+    let topic = Topic { kind: RequestKind::Guard, name: &guard.verb, player };
     if !guard.is_batched {
         let asked: Vec<_> = questions.iter().map(|question| server.ask(topic, id(), question, Answer::check)).collect();
         return join_all(asked).await.into_iter().map(|answer| answer.unwrap_or_else(|_| Ruling::silent())).collect();

@@ -51,7 +51,8 @@ pub async fn fire(
     caller.require(Permission::Write)?;
     let Path((name, timer)) = path.map_err(Problem::bad_request)?;
     let PathParam(name) = PathParam::decode(name);
-    let (client, timer) = (cluster.client()?, timer.parse::<TimerName>().map_err(Problem::bad_request)?);
+    let client = cluster.client()?;
+    let timer = timer.parse::<TimerName>().map_err(Problem::bad_request)?;
     let player = names::resolve(&client, parse_name(&name)?).await?;
     match caller.service(&client, "").fire_timer(player, timer.clone()).await {
         Ok(()) => Ok(no_store(StatusCode::OK, &TimerDue::from(&timer))),
