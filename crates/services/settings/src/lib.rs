@@ -10,6 +10,7 @@
 //! | `live` | the settings in force, from the files and the directory |
 //! | `file_keys`, `secret_files` | which keys the files set; which secrets a setting may name |
 //! | `accounts_table`, `game_server_table` | the tables `[accounts]` and `[game_server]` of `live.toml` |
+//! | `origins` | the entries of `http.allow_origins` |
 //! | `shared_settings` | the settings that should be equal in all processes |
 //! | `share` | a node's part of its machine |
 //! | `parsing` | what `node.toml` and `gateway.toml` read alike |
@@ -26,6 +27,7 @@ mod live;
 mod live_toml;
 mod node_config;
 mod node_toml;
+mod origins;
 mod parsing;
 mod provider;
 mod reloadable;

@@ -6,6 +6,7 @@ use super::error::ConfigError;
 use super::file_keys::FileKeys;
 use super::game_server_table::GameServerTable;
 use super::node_toml::{Http, read_text};
+use super::origins;
 use super::secret_files::SecretFiles;
 use super::share::Share;
 use crate::CertificateFiles;
@@ -122,11 +123,6 @@ pub struct ServingConfig {
     pub handover: Option<Duration>,
 }
 
-/// Normalizes an origin to the form that browsers send. One copied from the address bar ends with a slash.
-fn normalize_origin(origin: &str) -> String {
-    origin.trim().trim_end_matches('/').to_ascii_lowercase()
-}
-
 fn unless_zero(ms: u32) -> Option<Duration> {
     (ms > 0).then(|| Duration::from_millis(ms.into()))
 }
@@ -201,7 +197,7 @@ impl ServingConfig {
             );
             return Err(ConfigError::Invalid { path, what });
         }
-        let allow_origins = http.allow_origins.iter().map(|origin| normalize_origin(origin)).collect();
+        let allow_origins = http.allow_origins.iter().map(|origin| origins::normalize(origin)).collect();
         let http = Http { allow_origins, ..http };
         let node_toml_problem = http.problem();
         let http = Http {
@@ -211,7 +207,7 @@ impl ServingConfig {
                 .allow_origins
                 .unwrap_or(http.allow_origins)
                 .iter()
-                .map(|origin| normalize_origin(origin))
+                .map(|origin| origins::normalize(origin))
                 .collect(),
             tell_nodes: live.tell_nodes.unwrap_or(http.tell_nodes),
             commands_per_s: live.commands_per_s.unwrap_or(http.commands_per_s),

@@ -46,7 +46,7 @@ pub struct ReloadableSettings {
 impl ReloadableSettings {
     /// Whether the pages of `origin` may use the API. With `*`, that asks whether all may.
     pub fn allows_origin(&self, origin: &[u8]) -> bool {
-        self.allow_origins.iter().any(|allowed| allowed == "*" || allowed.as_bytes() == origin)
+        self.allow_origins.iter().any(|allowed| crate::origins::admits(allowed, origin))
     }
 }
 

@@ -2,6 +2,7 @@
 
 use crate::file_keys::{flatten, is_within};
 use crate::live_toml::{ServingConfig, unknown_key};
+use crate::origins;
 use crate::secret_files::SecretFiles;
 use crate::{ConfigError, ReloadableSettings};
 use outbound::{is_masked_url, mask_url};
@@ -18,6 +19,8 @@ const MAX_BYTES: usize = 32 << 10;
 const ORIGIN: &str = "the stored settings";
 /// The only table whose keys make no sense apart.
 const GAME_SERVER: &str = "game_server";
+/// The key of the allowed origins, which is a list.
+pub const ALLOW_ORIGINS: &str = "http.allow_origins";
 const GAME_SERVER_KEYS: [&str; 3] = ["game_server.url", "game_server.secret_file", "game_server.timeout_ms"];
 
 /// A key, or a table, that is overridden and applied as a whole.
@@ -38,7 +41,7 @@ pub(crate) const SETTINGS: [Setting; 14] = [
     setting!("http.commands_per_s", commands_per_s, is_command_rate_set),
     setting!("http.requests_per_s", requests_per_s),
     setting!("http.operators_only", operators_only),
-    setting!("http.allow_origins", allow_origins),
+    setting!(ALLOW_ORIGINS, allow_origins),
     setting!("http.overload_lag_ms", overload_lag),
     setting!("http.slow_request_ms", slow_request),
     setting!("accounts.registration", accounts.is_registration_closed),
@@ -149,19 +152,45 @@ pub fn unmasked(mut wanted: StoredSettings, stored: &StoredSettings) -> StoredSe
     wanted
 }
 
-/// A change that would store a mask in place of a credential.
+/// A value that is valid in a file, but would not work once it is stored.
 #[derive(Debug, thiserror::Error)]
-#[error("{key}: it is unclear which stored URL the one with *** stands for: write it with its credentials")]
-pub struct MaskedUrl {
-    key: String,
+pub enum ChangeError {
+    /// A URL of this key has a mask in place of a credential.
+    #[error("{0}: it is unclear which stored URL the one with *** stands for: write it with its credentials")]
+    MaskedUrl(String),
+    /// No page has this origin.
+    #[error(
+        "{ALLOW_ORIGINS}: no page has the origin {0:?}: write https://play.example.org, https://*.example.org or *"
+    )]
+    Origin(String),
 }
 
-/// Refuses a masked URL that [`unmasked`] has left. Its host may be another, which must not get the stored credentials.
-pub fn check_unmasked(changes: &SettingChanges) -> Result<(), MaskedUrl> {
-    let has_mask =
-        |text: &str| text.parse().is_ok_and(|mut value| strings(&mut value).into_iter().any(|it| is_masked_url(it)));
-    let found = changes.iter().find(|(_, value)| value.as_deref().is_some_and(has_mask));
-    found.map_or(Ok(()), |(key, _)| Err(MaskedUrl { key: key.clone() }))
+/// Refuses a masked URL that [`unmasked`] has left: its host may be another, which must not get the stored credentials. Also refuses an
+/// origin that matches nothing. Earlier releases stored those, so only new values are checked.
+pub fn check_changes(changes: &SettingChanges) -> Result<(), ChangeError> {
+    for (key, text) in changes {
+        let Some(mut value) = text.as_ref().and_then(|text| text.parse().ok()) else { continue };
+        for item in strings(&mut value) {
+            if is_masked_url(item) {
+                return Err(ChangeError::MaskedUrl(key.clone()));
+            }
+            if key == ALLOW_ORIGINS && !origins::can_match(&origins::normalize(item)) {
+                let shown = if item.contains(['@', '?']) { mask_urls(item) } else { item.clone() };
+                return Err(ChangeError::Origin(shown));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// A fingerprint of the settings as people may see them, so that it does not help to guess a credential.
+pub fn revision(stored: &StoredSettings) -> String {
+    let mut digest = ring::digest::Context::new(&ring::digest::SHA256);
+    for (key, value) in masked(stored).0 {
+        digest.update(format!("{key} = {value}\n").as_bytes());
+    }
+    let first = digest.finish().as_ref().first_chunk().copied().expect("a digest has 32 bytes");
+    format!("{:016x}", u64::from_be_bytes(first))
 }
 
 fn strings(value: &mut Value) -> Vec<&mut String> {
@@ -234,7 +263,7 @@ mod tests {
         let edited = |url| unmasked(with_key_urls(&["https://c.example", url]), &stored);
         assert_eq!(edited("https://***@a.example/keys"), with_key_urls(&["https://c.example", quoted]));
         for url in ["https://***@other.example/keys", "https://b.example?***"] {
-            assert!(check_unmasked(&stored.changes_to(&edited(url))).is_err(), "{url}");
+            assert!(check_changes(&stored.changes_to(&edited(url))).is_err(), "{url}");
         }
     }
 

@@ -156,6 +156,9 @@ fn concurrent_changes_are_all_stored_and_audited_and_what_is_shown_can_be_applie
     must(fs::write(cluster.folder().join("shown.toml"), cli.words("admin settings show").expect(0).stdout));
     assert_eq!(cli.json("admin settings apply shown.toml", 0)["outcome"], "unchanged");
     api.post("/v1/cluster/settings", &json!({ "set": { "accounts.token_days": "3" }, "unset": ["log"] })).expect(200);
+    // Without its revision, the file is what earlier releases printed.
+    let shown = must(fs::read_to_string(cluster.folder().join("shown.toml")));
+    must(fs::write(cluster.folder().join("shown.toml"), shown.split_once('\n').unwrap().1));
     let applied = cli.json("admin settings apply shown.toml", 0);
     assert_eq!(applied["changed"], json!(["accounts.token_days", "log"]));
     assert_eq!(applied["settings"], stored);
@@ -292,4 +295,41 @@ fn a_url_with_credentials_is_shown_masked_and_applying_the_mask_keeps_it() {
     let observer = Operator::connect(profile);
     assert_masked(&format!("{:?}", must(observer.run(observer.client().controls()))));
     assert_masked(&format!("{:?}", must(observer.run(observer.client().directory(DirectoryAsk::Snapshot)))));
+}
+
+#[test]
+fn a_stale_file_from_show_is_refused_and_a_dry_run_lists_what_a_file_would_remove() {
+    let cluster = Cluster::start("stale-settings", ONE_NODE);
+    let cli = cluster.cli();
+    let save = |name: &str, text: &str| must(fs::write(cluster.folder().join(name), text));
+    let stored = || cli.json("admin settings show", 0)["settings"].take();
+    cli.retry("admin settings set log=debug");
+    let shown = cli.words("admin settings show").expect(0).stdout;
+    save("mine.toml", &shown.replace("debug", "warn").replace('\n', "\r\n"));
+
+    cli.json("admin settings set accounts.registration=closed", 0);
+    let before = stored();
+    for options in ["", "--dry-run"] {
+        let answer = cli.words(&format!("admin settings apply mine.toml {options}"));
+        let _ = answer.expect(3).mentions(&["stale", "accounts.registration"]);
+    }
+    save("empty.toml", "");
+    let planned = cli.json("admin settings apply empty.toml --dry-run", 0);
+    assert_eq!(
+        (&planned["outcome"], &planned["removed"]),
+        (&json!("planned"), &json!(["accounts.registration", "log"]))
+    );
+    assert_eq!(stored(), before);
+
+    // A repetition finds another revision, and nothing to change.
+    save("mine.toml", &cli.words("admin settings show").stdout.replace("debug", "warn"));
+    let outcomes = [0, 1].map(|_| cli.json("admin settings apply mine.toml", 0)["outcome"].take());
+    assert_eq!(outcomes, ["changed", "unchanged"]);
+    let said = cli.words("admin settings apply empty.toml").expect(0).stdout;
+    assert!(said.contains("accounts.registration is no longer stored: its default replaces \"closed\""), "{said}");
+
+    let _ =
+        cli.words("admin settings set http.allow_origins=['http://localhost:*']").expect(2).mentions(&["localhost:*"]);
+    let set = cli.json("admin settings set http.allow_origins=https://play.example", 0);
+    assert_eq!(set["settings"]["http.allow_origins"], r#"["https://play.example"]"#);
 }

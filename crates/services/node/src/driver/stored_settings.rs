@@ -16,8 +16,8 @@ impl Node {
         requests.retain(|request| {
             let RequestBody::Directory(DirectoryAsk::Control(ask)) = &request.body else { return true };
             let ControlAsk::Settings { base, changes } = &**ask else { return true };
-            let unmasked = stored::check_unmasked(changes).map_err(|error| error.to_string());
-            let Err(reason) = unmasked.and_then(|()| stored::check(&base.with(changes))) else { return true };
+            let usable = stored::check_changes(changes).map_err(|error| error.to_string());
+            let Err(reason) = usable.and_then(|()| stored::check(&base.with(changes))) else { return true };
 
             self.answer_all(conn, &[Answer::new(request.id, AnswerBody::Refused(Refusal::Invalid { reason }))]);
             false
