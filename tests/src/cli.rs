@@ -91,7 +91,8 @@ impl Cli {
     pub fn command(&self) -> Command {
         let mut command = Command::new(&self.program);
         command.current_dir(&self.folder).env("ICEFARM_CLUSTER", &self.profile);
-        for name in ["ICEFARM_DATABASE", "ICEFARM_LOG", "RUST_LOG", "CLICOLOR_FORCE", "FORCE_COLOR"] {
+        for name in ["ICEFARM_DATABASE", "ICEFARM_KEY_FILE", "ICEFARM_LOG", "RUST_LOG", "CLICOLOR_FORCE", "FORCE_COLOR"]
+        {
             command.env_remove(name);
         }
         harness::Postgres::hide_variables(&mut command);

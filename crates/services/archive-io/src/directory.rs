@@ -8,7 +8,7 @@ use std::io::{self, ErrorKind, Write};
 use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
-/// An archive holds accounts and the audit log in clear.
+/// An archive without a key holds accounts and the audit log in clear.
 const PRIVATE: u32 = 0o600;
 
 #[derive(Clone, Debug)]

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `target` | an archive's location |
 //! | `directory`, `bucket` | the two kinds of store |
+//! | `keys`, `keyed_store` | the encryption of files with age; a store with its keys |
 //! | `cluster_nodes` | the nodes, through the SDK |
 //! | `heartbeat` | a service's reports to the nodes, and their clock |
 //! | `error` | why a store cannot be opened |
@@ -13,9 +14,12 @@ mod cluster_nodes;
 mod directory;
 mod error;
 mod heartbeat;
+mod keyed_store;
+mod keys;
 mod target;
 
 pub use cluster_nodes::ClusterNodes;
 pub use error::{InvalidTarget, OpenError};
 pub use heartbeat::Heartbeat;
+pub use keys::{KeyError, Keys};
 pub use target::{RetryObserver, Target};

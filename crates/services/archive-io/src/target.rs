@@ -2,7 +2,8 @@
 
 use crate::bucket::Bucket;
 use crate::directory::Directory;
-use crate::{InvalidTarget, OpenError};
+use crate::keyed_store::KeyedStore;
+use crate::{InvalidTarget, Keys, OpenError};
 use archive::{Store, StoreError};
 use object_store::path::Path;
 use std::fmt;
@@ -73,24 +74,26 @@ impl Target {
     }
 
     /// Opens the store, and creates its directory if there is none.
-    pub fn create(&self, is_following: bool, on_retry: RetryObserver) -> Result<Box<dyn Store>, OpenError> {
+    pub fn create(&self, keys: Keys, is_following: bool, on_retry: RetryObserver) -> Result<Box<dyn Store>, OpenError> {
         if let Self::Directory(path) = self {
             Directory::create_root(path).map_err(|source| OpenError::Create { path: path.clone(), source })?;
         }
-        self.open_with(if is_following { FOLLOWING_PATIENCE } else { PATIENCE }, on_retry)
+        self.open_with(keys, if is_following { FOLLOWING_PATIENCE } else { PATIENCE }, on_retry)
     }
 
     /// Opens a store that exists.
-    pub fn open(&self, on_retry: RetryObserver) -> Result<Box<dyn Store>, OpenError> {
-        self.open_with(PATIENCE, on_retry)
+    pub fn open(&self, keys: Keys, on_retry: RetryObserver) -> Result<Box<dyn Store>, OpenError> {
+        self.open_with(keys, PATIENCE, on_retry)
     }
 
-    fn open_with(&self, patience: Duration, on_retry: RetryObserver) -> Result<Box<dyn Store>, OpenError> {
+    fn open_with(&self, keys: Keys, patience: Duration, on_retry: RetryObserver) -> Result<Box<dyn Store>, OpenError> {
         match self {
             Self::Directory(path) if !path.exists() => Err(OpenError::NoDirectory(path.clone())),
             Self::Directory(path) if !path.is_dir() => Err(OpenError::NotADirectory(path.clone())),
-            Self::Directory(path) => Ok(Box::new(Directory::open(path))),
-            Self::S3 { bucket, prefix } => Ok(Box::new(Bucket::open(bucket, prefix, patience, on_retry)?)),
+            Self::Directory(path) => Ok(Box::new(KeyedStore { store: Directory::open(path), keys })),
+            Self::S3 { bucket, prefix } => {
+                Ok(Box::new(KeyedStore { store: Bucket::open(bucket, prefix, patience, on_retry)?, keys }))
+            }
         }
     }
 }

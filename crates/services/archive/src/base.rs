@@ -4,7 +4,7 @@ use crate::chain;
 use crate::checkpoints::{CheckpointReader, FIRST_SHARD, head_state, right_neighbour};
 use crate::error::Error;
 use crate::layers::{LayerWriter, Packs};
-use crate::layout::{Layer, PackId, ShardBase, Source};
+use crate::layout::{Layer, PackId, ShardBase, Source, record_path};
 use crate::lineage::Lineage;
 use crate::nodes::{Nodes, retry};
 use crate::packs::{PackReader, PackWriter};
@@ -47,13 +47,7 @@ pub(crate) async fn upload(
             survey.reasons()
         )));
     }
-    let previous = match chain::read_base(store, previous).await {
-        Err(error) if error.is_damage() => BTreeMap::new(),
-        read => {
-            let is_recent = |base: &ShardBase| base.blocks().all(|block| block.pack.period() == first_pack.period());
-            read?.into_iter().filter(is_recent).map(|base| (base.shard, base.layers)).collect()
-        }
-    };
+    let previous = shareable_layers(store, previous, first_pack).await?;
     let mut packs = Packs { reader: PackReader::new(store), writer: PackWriter::new(store, first_pack) };
     let uploaded = upload_shards((nodes, source), survey, lineage, previous, &mut packs).await;
     if uploaded.is_err() {
@@ -61,6 +55,25 @@ pub(crate) async fn upload(
         packs.writer.discard().await;
     }
     uploaded
+}
+
+/// The layers of the base in record `number` that a new base may build on: none if it is damaged or has other keys, and otherwise those of
+/// the current period.
+async fn shareable_layers(
+    store: &dyn Store,
+    number: u64,
+    first_pack: PackId,
+) -> Result<BTreeMap<ShardId, Vec<Layer>>, Error> {
+    if !store.get(&record_path(number)).await?.is_some_and(|file| store.cipher().is_current(&file)) {
+        return Ok(BTreeMap::new());
+    }
+
+    let shards = match chain::read_base(store, number).await {
+        Err(error) if error.is_damage() => Vec::new(),
+        read => read?,
+    };
+    let is_recent = |base: &ShardBase| base.blocks().all(|block| block.pack.period() == first_pack.period());
+    Ok(shards.into_iter().filter(is_recent).map(|base| (base.shard, base.layers)).collect())
 }
 
 async fn upload_shards(

@@ -1,7 +1,7 @@
 //! Lists the generations of an archive, and finds its restore points.
 
 use crate::chain::{self, last_intact};
-use crate::error::Error;
+use crate::error::{Error, LockedFile};
 use crate::inventory;
 use crate::layout::{Point, Source, Summary, record_path};
 use crate::store::Store;
@@ -15,6 +15,8 @@ pub struct Catalog {
     pub source: Source,
     /// The generations, oldest first.
     pub generations: Vec<Generation>,
+    /// The record before those generations, if its key is missing. Nothing is known of the points up to it.
+    pub locked: Option<LockedFile>,
     /// The numbers of all records, including any that are damaged.
     pub(crate) records: RangeInclusive<u64>,
 }
@@ -46,7 +48,18 @@ impl Catalog {
     pub async fn read(store: &dyn Store) -> Result<Self, Error> {
         let (first, last) = (chain::first(store).await?, chain::last(store).await?.ok_or(Error::Empty)?);
         let (mut generations, mut source, mut end) = (Vec::new(), None, last);
-        while let Some((number, record, _)) = last_intact(store, first..=end).await? {
+        let mut locked = None;
+        loop {
+            let (number, record, _) = match last_intact(store, first..=end).await {
+                // The loss of an old key must not put the later points out of reach.
+                Err(Error::Locked(file)) if source.is_some() => {
+                    locked = Some(file);
+                    break;
+                }
+                Ok(Some(found)) => found,
+                Ok(None) => break,
+                Err(error) => return Err(error),
+            };
             let Summary { base, base_bytes, uploaded_bytes, log_bytes, first, last, partial } = record.summary;
             generations.push(Generation {
                 records: base..=number,
@@ -63,7 +76,7 @@ impl Catalog {
         generations.reverse();
         let source =
             source.ok_or_else(|| Error::damaged(&record_path(last), "and the records before it are unreadable"))?;
-        Ok(Self { source, generations, records: first..=last })
+        Ok(Self { source, generations, locked, records: first..=last })
     }
 
     /// The last complete point.
@@ -115,7 +128,7 @@ impl Catalog {
         candidates
             .into_iter()
             .max_by_key(|point| (point.ended.min(near), point.record))
-            .ok_or(Error::NoPoint { earliest })
+            .ok_or_else(|| self.locked.clone().map_or(Error::NoPoint { earliest }, Error::Locked))
     }
 }
 

@@ -97,9 +97,9 @@ impl ChainWriter {
         writer: u64,
         is_following: bool,
     ) -> Result<(Self, Option<u64>), Error> {
-        let marker = Sealed::new(MARKER.to_owned(), &[]).bytes;
-        store.create(MARKER, marker.clone()).await?;
-        if store.create(MARKER, marker).await? {
+        let marker = Sealed::new(MARKER.to_owned(), &[]);
+        marker.create(store).await?;
+        if marker.create(store).await? {
             return Err(Error::Overwrites);
         }
 

@@ -1,9 +1,10 @@
 //! The envelope of every file in an archive: the line `icefarm archive 1`, the payload, and a checksum of 8 bytes.
 //!
 //! The checksum also covers the path, so a file in the wrong place counts as damaged. Later formats must keep the first line and the
-//! checksum, so that every release can tell a later format from damage.
+//! checksum, so that every release can tell a later format from damage. A [cipher](crate::cipher) may wrap the envelope.
 
-use crate::error::Error;
+use crate::cipher::DecryptError;
+use crate::error::{Error, LockedFile};
 use crate::store::{Store, StoreError};
 use bytes::Bytes;
 use serde::Serialize;
@@ -30,22 +31,35 @@ impl Sealed {
         Self { path, bytes: bytes.into(), checksum }
     }
 
-    /// Writes the file, unless another one has its path. A retry after an unknown outcome finds the same bytes, and succeeds.
+    /// Writes the file, unless another one has its path. A retry after an unknown outcome finds the same content, and succeeds.
     pub async fn write(&self, store: &dyn Store) -> Result<(), Error> {
-        if store.create(&self.path, self.bytes.clone()).await? {
+        if self.create(store).await? {
             return Ok(());
         }
         let Some(stored) = store.get(&self.path).await? else {
             let reason = "the store reports a conflict, but has no such file".to_owned();
             return Err(StoreError { action: "write", path: self.path.clone(), reason }.into());
         };
-        if stored == self.bytes { Ok(()) } else { Err(Error::Fenced) }
+        if store.cipher().decrypt(stored).is_ok_and(|stored| stored == self.bytes) {
+            Ok(())
+        } else {
+            Err(Error::Fenced)
+        }
+    }
+
+    /// Writes the file, unless its path is taken. Returns whether it was written.
+    pub async fn create(&self, store: &dyn Store) -> Result<bool, StoreError> {
+        store.create(&self.path, store.cipher().encrypt(self.bytes.clone())).await
     }
 }
 
 /// Reads and checks a file. Returns its payload and its checksum.
 pub(crate) async fn read(store: &dyn Store, path: &str) -> Result<(Bytes, u64), Error> {
-    let bytes = store.get(path).await?.ok_or_else(|| Error::damaged(path, "is missing"))?;
+    let file = store.get(path).await?.ok_or_else(|| Error::damaged(path, "is missing"))?;
+    let bytes = store.cipher().decrypt(file).map_err(|error| match error {
+        DecryptError::NoKey(keys) => LockedFile { path: path.to_owned(), keys }.into(),
+        DecryptError::Damaged => Error::damaged(path, "was truncated or changed after its encryption"),
+    })?;
     let intact = bytes.split_last_chunk().filter(|(content, sum)| checksum(path, content) == u64::from_le_bytes(**sum));
     let (content, sum) = intact.ok_or_else(|| Error::damaged(path, "has a wrong checksum"))?;
     match format_and_payload(content) {

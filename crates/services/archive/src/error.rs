@@ -4,6 +4,16 @@ use crate::store::StoreError;
 use storage::PagesError;
 use world::{FeatureLevel, Millis};
 
+/// A file that none of the given keys decrypts.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{path} is encrypted for {}", if keys.is_empty() { "another key".to_owned() } else { format!("the key {}", keys.join(" or ")) })]
+pub struct LockedFile {
+    /// The file, relative to the archive.
+    pub path: String,
+    /// The names of the keys that would decrypt it, if it has them.
+    pub keys: Vec<String>,
+}
+
 /// The error of every operation of this crate.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
@@ -20,6 +30,9 @@ pub enum Error {
         /// When the last restore point ended that does not need the file, if that is known.
         intact_until: Option<Millis>,
     },
+    /// A key is missing. That is no damage, which a backup would write past and pruning would delete.
+    #[error(transparent)]
+    Locked(#[from] LockedFile),
     /// A later release wrote the file.
     #[error("{path} has archive format {found}, which this version cannot read")]
     LaterFormat {

@@ -10,7 +10,7 @@
 //!
 //! | module | content |
 //! |---|---|
-//! | `error`, `store`, `lineage` | errors; the object store; a cluster's rollbacks |
+//! | `cipher`, `store`, `error`, `lineage` | the files' encryption; the object store; errors; a cluster's rollbacks |
 //! | `envelope`, `layout` | the format: the version and checksum of every file; records, packs and their paths |
 //! | `chain`, `inventory`, `catalog`, `prune` | appending and reading records; missing files; finding generations and points; deleting old ones |
 //! | `packs`, `layers` | the files with checkpoint pages; a shard's pages as layers of changes |
@@ -34,6 +34,7 @@ mod base;
 mod catalog;
 mod chain;
 mod checkpoints;
+mod cipher;
 mod cut;
 mod envelope;
 mod error;
@@ -62,7 +63,8 @@ mod world_store;
 pub use archiver::{Archiver, Progress, Schedule};
 pub use audit::{Audit, audit};
 pub use catalog::{Catalog, Generation};
-pub use error::Error;
+pub use cipher::{Cipher, DecryptError};
+pub use error::{Error, LockedFile};
 pub use follower::{AppliedSlot, EventSink, Flush, Followed, Follower, Horizon};
 pub use founding::NewCluster;
 pub use host::Workers;

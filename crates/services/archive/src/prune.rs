@@ -67,8 +67,9 @@ pub async fn prune(store: &dyn Store, now: Millis, keep: Duration) -> Result<Pru
         if !catalog.generations.iter().take(first_kept + 1).any(reaches_back)
             && has_record_before(store, listed).await?
         {
-            // The catalog ends at a long run of damage, and the generations before it may be recent.
-            return Err(Error::damaged(&record_path(first - 1), "and the records before it are unreadable"));
+            // The catalog ends at a missing key or a long run of damage, and the generations before it may be recent.
+            let damaged = || Error::damaged(&record_path(first - 1), "and the records before it are unreadable");
+            return Err(catalog.locked.map_or_else(damaged, Error::Locked));
         }
         if let Some(point) = catalog.last_point() {
             check_intact(store, point).await?;

@@ -1,5 +1,6 @@
 //! The object store that holds an archive, and a test double.
 
+use crate::cipher::{Cipher, Plaintext};
 use bytes::Bytes;
 use futures_util::future::{FutureExt, LocalBoxFuture, ready};
 use std::cell::RefCell;
@@ -30,6 +31,11 @@ pub trait Store {
 
     /// The names of the files and folders directly in `folder`, in any order.
     fn list<'a>(&'a self, folder: &'a str) -> LocalBoxFuture<'a, Result<Vec<String>, StoreError>>;
+
+    /// How the archive encrypts its files. The other methods carry the bytes as they are stored.
+    fn cipher(&self) -> &dyn Cipher {
+        &Plaintext
+    }
 }
 
 /// A store in memory, whose futures are always ready.

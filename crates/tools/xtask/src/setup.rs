@@ -93,9 +93,11 @@ const FOR_THE_SMOKE_TEST: [Needed; 1] = [Needed {
 const FOR_COUNTING: [Needed; 1] =
     [Needed { program: "valgrind", why: "CI counts instructions with it", packages: &["valgrind"] }];
 
-/// The library that gives a process a wrong clock.
-const FOR_DRILLING: [Needed; 1] =
-    [Needed { program: "faketime", why: "tests start nodes with a wrong clock", packages: &["faketime"] }];
+/// The library that gives a process a wrong clock, and the standard tool for encrypted archives.
+const FOR_DRILLING: [Needed; 2] = [
+    Needed { program: "faketime", why: "tests start nodes with a wrong clock", packages: &["faketime"] },
+    Needed { program: "age", why: "a test opens an encrypted archive with it", packages: &["age"] },
+];
 
 /// The programs that check the alerts and the dashboard.
 const FOR_MONITORING: [Needed; 2] = [

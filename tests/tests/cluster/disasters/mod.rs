@@ -1,6 +1,7 @@
 //! Failures in combination, one at a time. `cargo xtask drill` searches for more.
 
 mod clocks;
+mod encryption;
 mod feed;
 mod folders;
 mod keys;

@@ -8,9 +8,10 @@ use crate::output::{Failure, log, stdout, text};
 use crate::runtime::StopSignals;
 use crate::session::with_session;
 use archive::{Archiver, Progress, Schedule};
-use archive_io::{ClusterNodes, Heartbeat, Target};
+use archive_io::{ClusterNodes, Heartbeat, Keys, Target};
 use serde_json::json;
 use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::time::Duration;
 use tracing::Level;
 use wire::vitals::{Service, VitalsAsk};
@@ -19,16 +20,17 @@ use wire::vitals::{Service, VitalsAsk};
 const IDLE_INTERVAL: Duration = Duration::from_mins(1);
 
 /// Follows the cluster if there is an `interval`.
-pub fn run(globals: &Globals, target: &Target, interval: Option<Duration>) -> Result<(), Failure> {
+pub fn run(globals: &Globals, target: &Target, keys: Keys, interval: Option<Duration>) -> Result<(), Failure> {
+    let key_names = keys.names().clone();
     with_session(globals, false, async |session| {
         let (follow, heartbeat) = (interval.is_some(), Heartbeat::default());
         let (store, nodes) = (
-            target.create(follow, present::note_retry)?,
+            target.create(keys, follow, present::note_retry)?,
             ClusterNodes::connect(&session.client).await.of_service(&heartbeat),
         );
         heartbeat.exchange(&session.client, VitalsAsk::Read).await;
 
-        let log = ProgressLog { globals, interval, heartbeat: &heartbeat, state: RefCell::default() };
+        let log = ProgressLog { globals, interval, key_names, heartbeat: &heartbeat, state: RefCell::default() };
         let (report, failed) =
             (|progress: Progress<'_>| log.print(&progress), |error| present::failure(target, &error));
         let mut schedule = Schedule { patience: globals.timeout, idle_interval: IDLE_INTERVAL, ..Schedule::default() };
@@ -62,6 +64,7 @@ fn print_result(globals: &Globals, json: &serde_json::Value, line: &str) -> Resu
 struct ProgressLog<'a> {
     globals: &'a Globals,
     interval: Option<Duration>,
+    key_names: BTreeSet<String>,
     heartbeat: &'a Heartbeat,
     state: RefCell<String>,
 }
@@ -70,12 +73,13 @@ impl ProgressLog<'_> {
     fn print(&self, progress: &Progress<'_>) {
         let (json, text) = match *progress {
             Progress::Base { shards, bytes, uploaded_bytes } => (
-                json!({ "outcome": "base", "shards": shards, "bytes": bytes, "uploaded_bytes": uploaded_bytes }),
+                json!({ "outcome": "base", "shards": shards, "bytes": bytes, "uploaded_bytes": uploaded_bytes, "keys": self.key_names }),
                 format!(
-                    "stored a base of {}: {} uploaded, of {}",
+                    "stored a base of {}: {} uploaded, of {}; {}",
                     text::count(shards as u64, "shard"),
                     text::bytes(uploaded_bytes),
-                    text::bytes(bytes)
+                    text::bytes(bytes),
+                    present::encryption(&self.key_names)
                 ),
             ),
             Progress::Point(point) => {

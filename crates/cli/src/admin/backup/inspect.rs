@@ -1,5 +1,6 @@
 //! `icefarm admin backup list`, `verify` and `prune`. They need no cluster.
 
+use super::keys::KeyArgs;
 use super::present::{self, audit_json, audit_text, point_json};
 use super::scratch;
 use crate::args::Globals;
@@ -16,14 +17,15 @@ use world::Millis;
 /// Two clocks that differ by more than this are worth a warning.
 const MAX_CLOCK_LEAD_MS: u64 = 10_000;
 
-pub async fn list(globals: &Globals, target: &Target) -> Result<(), Failure> {
-    let (store, failed) = (target.open(present::note_retry)?, |error| present::failure(target, &error));
+pub async fn list(globals: &Globals, target: &Target, keys: &KeyArgs) -> Result<(), Failure> {
+    let (store, failed) = (keys.open(target)?, |error| present::failure(target, &error));
     let catalog = Catalog::read(&*store).await.map_err(failed)?;
     let age_ms = catalog.last_point().map(|point| now().0.saturating_sub(point.began.0));
     let json = json!({
         "outcome": "ok",
         "cluster": catalog.source.cluster.to_string(),
         "age_ms": age_ms,
+        "earlier_keys": catalog.locked.as_ref().map(|file| &file.keys),
         "generations": catalog.generations.iter().map(generation_json).collect::<Vec<_>>(),
     });
     let time = |point: &Option<Point>| point.as_ref().map_or_else(|| "-".to_owned(), |point| moment(point.ended));
@@ -48,6 +50,9 @@ pub async fn list(globals: &Globals, target: &Target) -> Result<(), Failure> {
         format!("{target} holds cluster {}; {age}\n\n{table}{}", catalog.source.cluster, partial.unwrap_or_default());
     present::result(globals, &json, &text)?;
 
+    if let Some(file) = &catalog.locked {
+        stdout::note(format!("the earlier points are not listed: {file}, which needs a further --key-file"));
+    }
     if let Some(lead) =
         catalog.last_point().map(|last| last.ended.0.saturating_sub(now().0)).filter(|ms| *ms > MAX_CLOCK_LEAD_MS)
     {
@@ -64,8 +69,14 @@ fn generation_json(generation: &Generation) -> Value {
     json!({ "first": first, "last": last, "partial": partial, "base_bytes": base_bytes, "uploaded_bytes": uploaded_bytes, "log_bytes": log_bytes })
 }
 
-pub async fn verify(globals: &Globals, target: &Target, at: Option<Millis>, dir: Option<&Path>) -> Result<(), Failure> {
-    let (store, failed) = (target.open(present::note_retry)?, |error| present::failure(target, &error));
+pub async fn verify(
+    globals: &Globals,
+    target: &Target,
+    keys: &KeyArgs,
+    at: Option<Millis>,
+    dir: Option<&Path>,
+) -> Result<(), Failure> {
+    let (store, failed) = (keys.open(target)?, |error| present::failure(target, &error));
     let catalog = Catalog::read(&*store).await.map_err(failed)?;
     let (point, mut world) = (catalog.find(&*store, at).await.map_err(failed)?, scratch::world(dir)?);
     present::note_doubts(&catalog, &point, at);
@@ -86,8 +97,8 @@ pub async fn verify(globals: &Globals, target: &Target, at: Option<Millis>, dir:
     present::result(globals, &json, &format!("{target} is intact: {} checked\n", text::count(files, "file")))
 }
 
-pub async fn prune(globals: &Globals, target: &Target, keep: Duration) -> Result<(), Failure> {
-    let pruned = archive::prune(&*target.open(present::note_retry)?, now(), keep).await;
+pub async fn prune(globals: &Globals, target: &Target, keys: &KeyArgs, keep: Duration) -> Result<(), Failure> {
+    let pruned = archive::prune(&*keys.open(target)?, now(), keep).await;
     let Pruned { generations, files, earliest } = pruned.map_err(|error| present::failure(target, &error))?;
     let earliest = earliest.map(moment);
     let json = json!({ "outcome": "pruned", "generations": generations, "files": files, "earliest": earliest });

@@ -6,6 +6,7 @@ use crate::output::{Exit, Failure, stdout, text};
 use archive::{Audit, Catalog, Error, Point};
 use archive_io::{OpenError, Target};
 use serde_json::{Value, json};
+use std::collections::BTreeSet;
 use world::Millis;
 
 /// Warns if `point` may not be the state that the operator means by `at`.
@@ -35,6 +36,11 @@ pub fn audit_json(audit: &Audit) -> Value {
 pub fn audit_text(audit: &Audit) -> String {
     let (fields, players) = (text::count(audit.fields, "owned field"), text::count(audit.players as u64, "player"));
     format!("{fields}, {players} and {} in their wallets", text::count(audit.totals.wallets.0, "acorn"))
+}
+
+/// Says for which keys new files are encrypted.
+pub fn encryption(key_names: &BTreeSet<String>) -> String {
+    if key_names.is_empty() { "not encrypted".to_owned() } else { format!("encrypted for {}", text::list(key_names)) }
 }
 
 /// Prints a step on stderr, or as a line of JSON. The work goes on even if nobody reads it.
@@ -77,6 +83,9 @@ pub fn failure(target: &Target, error: &Error) -> Failure {
             "earlier points may be intact: try `verify --at` with the times that `icefarm admin backup list` shows",
         ),
         Error::Store(_) | Error::LaterLevel(_) => Failure::machine(message),
+        Error::Locked(_) => Failure::usage(message).hint(
+            "name its file with a --key-file, after any new key; if it is lost, see \"The key\" in docs/operations.md",
+        ),
         Error::Overwrites => {
             Failure::machine(message).hint("\"Backups\" in docs/operations.md says what a store needs")
         }

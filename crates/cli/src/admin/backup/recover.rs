@@ -1,5 +1,6 @@
 //! `icefarm admin recover`: goes on without lost nodes, although shards have lost their majority.
 
+use super::keys::KeyArgs;
 use super::lost_nodes;
 use super::present::{self, cluster_failure, point_json};
 use super::scratch::{self, random};
@@ -33,8 +34,8 @@ const MAX_LISTED: usize = 20;
 Make sure that the lost nodes never start again, and read \"No quorum\" in docs/runbook.md. If interrupted, run it again.
 
 Examples:
-  icefarm admin recover --lost n2 n3 --archive s3://backups/farm --dry-run
-  icefarm admin recover --lost VA --archive s3://backups/farm")]
+  icefarm admin recover --lost n2 n3 --archive s3://backups/farm --key-file backup.key --dry-run
+  icefarm admin recover --lost VA --archive s3://backups/farm --key-file backup.key")]
 pub struct RecoverArgs {
     /// What is lost for good: nodes, zones (REGION/ZONE) or regions
     #[arg(long, value_name = "NODE|ZONE|REGION", required = true, num_args = 1.., value_delimiter = ',')]
@@ -42,6 +43,8 @@ pub struct RecoverArgs {
     /// An archive of this cluster, for what no survivor has
     #[arg(long, value_name = "TARGET")]
     pub archive: Option<Target>,
+    #[command(flatten)]
+    pub keys: KeyArgs,
     /// Use the archive only up to this time, because what follows is damaged or abandoned
     #[arg(long, value_name = "TIME", value_parser = parse_moment, requires = "archive")]
     pub at: Option<Millis>,
@@ -95,7 +98,7 @@ pub fn run(globals: &Globals, args: &RecoverArgs) -> Result<(), Failure> {
 
 /// The archive's world as of its last round, and its last complete point.
 async fn load_archive(target: &Target, args: &RecoverArgs) -> Result<(Archived, Option<Point>), Failure> {
-    let (store, failed) = (target.open(present::note_retry)?, |error| present::failure(target, &error));
+    let (store, failed) = (args.keys.open(target)?, |error| present::failure(target, &error));
     let catalog = Catalog::read(&*store).await.map_err(failed)?;
     let last = match catalog.last_round().filter(|_| args.at.is_none()) {
         Some(point) => catalog.check_end(&*store).await.map(|()| point.clone()),

@@ -3,6 +3,7 @@
 //! The nodes' data is written first, and their keys and configurations last. So an interrupted restore leaves nothing that can start.
 
 use super::destination::Destination;
+use super::keys::KeyArgs;
 use super::present::{self, audit_json, audit_text, point_json};
 use super::reapplied::{self, SkipArgs};
 use super::scratch::{self, random};
@@ -37,6 +38,8 @@ Examples:
 pub struct RestoreArgs {
     /// The archive: a directory, or `s3://BUCKET/PREFIX`
     pub target: Target,
+    #[command(flatten)]
+    pub archive_keys: KeyArgs,
     /// Where to put the new cluster's files (must not exist, or be empty)
     #[arg(long, value_name = "NEW")]
     pub data: PathBuf,
@@ -107,7 +110,7 @@ async fn restore(
     args: &RestoreArgs,
     addresses: Vec<NodeAddress>,
 ) -> Result<(Point, Audit, ClusterId), Failure> {
-    let (store, failed) = (args.target.open(present::note_retry)?, |error| present::failure(&args.target, &error));
+    let (store, failed) = (args.archive_keys.open(&args.target)?, |error| present::failure(&args.target, &error));
     let catalog = Catalog::read(&*store).await.map_err(failed)?;
     let old_keys = args.keys.as_deref().map(|keys| OldKeys::read(keys, catalog.source.cluster)).transpose()?;
     let voters = args.voters.unwrap_or_else(|| init::default_voters(addresses.len()));
