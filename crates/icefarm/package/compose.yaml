@@ -1,6 +1,7 @@
 # Three nodes, a gateway, the history service and the archiver on one machine. In the unpacked archive:
 #
 #   docker compose run --rm --build setup    # once: keys and configurations
+#   echo ICEFARM_KEY_FILE=/etc/icefarm/backup.key >> .env
 #   docker compose up --detach
 #   docker compose run --rm found            # once: the world
 #
@@ -76,8 +77,11 @@ services:
   archiver:
     <<: *server
     command: [admin, backup, create, /data/archive, --follow, --cluster=/etc/icefarm/client.toml]
-    # `admin backup verify` restores the world there.
-    environment: { TMPDIR: /data }
+    environment:
+      # `admin backup verify` restores the world there.
+      TMPDIR: /data
+      # It is passed on from the file `.env`. Without it, the archive is not encrypted.
+      ICEFARM_KEY_FILE:
     volumes: [archive:/data, { <<: *config, volume: { subpath: farm/services } }]
 
   # The others run only with `docker compose run`.
@@ -98,6 +102,7 @@ services:
         done
         icefarm cluster add-gateway farm --http gateway:8080 >/dev/null
         icefarm cluster token --backup --save farm/services --cluster farm/client.toml
+        icefarm admin backup keygen farm/services/backup.key
       - setup
 
   found:

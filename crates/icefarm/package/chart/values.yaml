@@ -109,6 +109,10 @@ archiver:
   target: ""
   # A Secret with the AWS_ variables.
   environmentSecret: ""
+  # A Secret with files from `icefarm admin backup keygen`. Without it, the archive is not encrypted.
+  keySecret: ""
+  # The keys of that Secret. The first file encrypts; the others are earlier ones, which only decrypt.
+  keyFiles: [backup.key]
   # More arguments of `icefarm admin backup create`.
   args: []
   # How far back the archive must reach, such as 7d. A CronJob deletes what is older. Without it, nothing is deleted.

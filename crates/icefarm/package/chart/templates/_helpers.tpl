@@ -104,6 +104,20 @@ resources:
   requests: { storage: {{ quote .storage }} }
 {{- end }}
 
+{{/* The archive's keys, from the archiver's values: the variable that names them, their mount, and their volume. */}}
+{{- define "icefarm.keyVariable" -}}
+{{- $files := required "archiver.keyFiles names no file" (join ":/etc/icefarm-keys/" .keyFiles) -}}
+- { name: ICEFARM_KEY_FILE, value: {{ print "/etc/icefarm-keys/" $files | quote }} }
+{{- end }}
+
+{{- define "icefarm.keyMount" -}}
+- { name: keys, mountPath: /etc/icefarm-keys, readOnly: true }
+{{- end }}
+
+{{- define "icefarm.keyVolume" -}}
+- { name: keys, secret: { secretName: {{ quote .keySecret }}, defaultMode: 0440 } }
+{{- end }}
+
 {{/* The files of the nodes by the names of their pods, as JSON. Fails unless the addresses are those of the StatefulSet's pods. */}}
 {{- define "icefarm.nodeFiles" -}}
 {{- $set := printf "%s-node" .Release.Name }}

@@ -40,6 +40,9 @@ spec:
             - { name: ICEFARM_LOG_FORMAT, value: {{ quote . }} }
             {{- end }}
             - { name: ICEFARM_CLUSTER, value: /etc/icefarm/client.toml }
+            {{- if .keySecret }}
+            {{- include "icefarm.keyVariable" . | nindent 12 }}
+            {{- end }}
           {{- with .environmentSecret }}
           envFrom:
             - secretRef: { name: {{ quote . }} }
@@ -48,6 +51,9 @@ spec:
             - { name: data, mountPath: /data }
             - { name: profile, mountPath: /etc/icefarm, readOnly: true }
             - { name: scratch, mountPath: /tmp }
+            {{- if .keySecret }}
+            {{- include "icefarm.keyMount" . | nindent 12 }}
+            {{- end }}
       volumes:
         - name: data
           {{- if .target }}
@@ -59,5 +65,8 @@ spec:
           secret: { secretName: {{ $.Release.Name }}-services, defaultMode: 0440 }
         # `admin backup verify` restores the world there.
         - { name: scratch, emptyDir: {} }
+        {{- if .keySecret }}
+        {{- include "icefarm.keyVolume" . | nindent 8 }}
+        {{- end }}
 {{- end }}
 {{- end }}

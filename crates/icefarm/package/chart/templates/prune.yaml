@@ -27,12 +27,28 @@ spec:
               envFrom:
                 - secretRef: { name: {{ quote . }} }
               {{- end }}
-          {{- if not .target }}
+              {{- if .keySecret }}
+              env:
+                {{- include "icefarm.keyVariable" . | nindent 16 }}
+              {{- end }}
+          {{- if or .keySecret (not .target) }}
               volumeMounts:
+                {{- if not .target }}
                 - { name: data, mountPath: /data }
+                {{- end }}
+                {{- if .keySecret }}
+                {{- include "icefarm.keyMount" . | nindent 16 }}
+                {{- end }}
           volumes:
+            {{- if not .target }}
             - name: data
               persistentVolumeClaim: { claimName: {{ $.Release.Name }}-archiver }
+            {{- end }}
+            {{- if .keySecret }}
+            {{- include "icefarm.keyVolume" . | nindent 12 }}
+            {{- end }}
+          {{- end }}
+          {{- if not .target }}
           # The volume is attached to one machine at a time.
           affinity:
             podAffinity:

@@ -234,7 +234,8 @@ fn the_api_server_accepts_every_option_and_the_chart_refuses_mistakes() {
         "service": {"type": "LoadBalancer", "annotations": {"a": "b"}},
         "ingress": {"host": "play.example.org", "className": "front", "tlsSecret": "tls", "byArea": true},
         "history": {"replicas": 2, "databaseSecret": "database", "webhooksSecret": "webhooks", "args": ["--keep-events", 7]},
-        "archiver": {"target": "s3://backups/farm", "environmentSecret": "aws", "args": ["--interval", 10], "keep": "7d"},
+        "archiver": {"target": "s3://backups/farm", "environmentSecret": "aws", "args": ["--interval", 10], "keep": "7d",
+            "keySecret": "backup"},
         "monitoring": {"enabled": true, "labels": {"release": "prometheus"}},
         "load": {"enabled": true, "parts": 3, "startAt": "2030-01-31T18:00:00Z", "args": ["--players", 900]},
     });

@@ -104,6 +104,7 @@ fn unescape(line: &Value) -> Vec<String> {
 fn three_commands_lead_to_a_world_that_outlives_its_containers() {
     let engine = Engine::start("compose");
     let mut compose = tool("docker-compose", engine.folder());
+    compose.env("ICEFARM_KEY_FILE", "/etc/icefarm/backup.key");
     compose.arg("--file").arg(packaged("compose.yaml")).args(["--profile=tools", "config", "--format=json"]);
     let services = must(serde_json::from_str::<Value>(&run_to_end("docker-compose", &mut compose)))["services"].take();
     let build = &services["setup"]["build"];
@@ -121,7 +122,7 @@ fn three_commands_lead_to_a_world_that_outlives_its_containers() {
     claim(&project.public(), "scrat", 0);
     for (name, (_, container)) in &project.running {
         let found = container.run(&["find", "/etc/icefarm/", "-name", "*.key", "-printf", "%f\n"]).stdout;
-        let expected = if name.starts_with('n') { 2 } else { usize::from(name == "gateway") };
+        let expected = if name.starts_with('n') { 2 } else { 1 };
         assert!(found.lines().count() == expected && !found.contains("ca.key"), "{name} has {found}");
     }
 
@@ -136,4 +137,5 @@ fn three_commands_lead_to_a_world_that_outlives_its_containers() {
         let verified = succeeded(project.run("archiver", "admin backup verify /data/archive --json"))?;
         check_archive(&verified, 2)
     });
+    assert_encrypted(&project.running["archiver"].1);
 }

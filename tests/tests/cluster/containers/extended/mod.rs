@@ -40,3 +40,8 @@ fn entrypoint() -> Vec<String> {
 fn words(value: &Value) -> Vec<String> {
     list(value).iter().map(|word| text(word).to_owned()).collect()
 }
+
+fn assert_encrypted(archiver: &Container) {
+    let record = must(fs::read(archiver.source_of("/data").join("archive/records/000000/000/001")));
+    assert!(record.starts_with(b"age-encryption.org/v1"));
+}

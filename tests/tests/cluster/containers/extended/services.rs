@@ -28,12 +28,15 @@ fn start_database(plane: &ControlPlane) -> Postgres {
 
 #[test]
 #[ignore = "needs root, Kubernetes, Helm and PostgreSQL"]
-fn the_history_uses_a_database_operators_secrets_and_a_job_prunes_the_archive() {
+fn the_history_uses_a_database_operators_secrets_and_a_job_prunes_the_encrypted_archive() {
     let mut site = Site::start("chart-services");
     let database = start_database(site.plane());
     site.values_mut()["history"] =
         json!({"databaseSecret": "events-app", "databaseSecretKey": "uri", "databaseCaSecret": "events-ca"});
-    site.values_mut()["archiver"] = json!({"keep": "7d"});
+    let generate = || cluster_tests::program::run_to_end("age-keygen", &mut Command::new("age-keygen"));
+    let keys = json!({"new.key": generate(), "old.key": generate()});
+    site.plane().create(&format!("{CORE}/secrets"), &json!({"metadata": {"name": "backup"}, "stringData": keys}));
+    site.values_mut()["archiver"] = json!({"keep": "7d", "keySecret": "backup", "keyFiles": ["new.key", "old.key"]});
     site.values_mut()["logFormat"] = "json".into();
     site.found();
 
@@ -44,6 +47,7 @@ fn the_history_uses_a_database_operators_secrets_and_a_job_prunes_the_archive() 
 
     prune(&mut site);
     site.await_services("scrat", 1);
+    assert_encrypted(site.pods("archiver").next().expect("an archiver").container());
 }
 
 fn prune(site: &mut Site) {
