@@ -1,4 +1,4 @@
-//! What a continuous backup costs the players, and the time and memory of a backup and a restore of a full world.
+//! What a continuous backup costs the players, and the time and memory of a backup and a restore of a full world, also with a key.
 
 use super::args::BackupArgs;
 use super::drive::{Claimants, PLAYERS, Until};
@@ -74,11 +74,31 @@ async fn back_up_and_restore(args: &BackupArgs) -> Result<Vec<Figures>, Failure>
     for step in ["backup", "again"] {
         steps.push(measure(step, admin(&bed.cluster, folder.path(), "backup create archive")?).await?);
     }
+    steps.push(encryption(&bed.cluster, folder.path(), args.rounds).await?);
     bed.client.close().await;
     bed.cluster.shut_down()?;
     steps.push(measure("verify", admin(&bed.cluster, folder.path(), "backup verify archive")?).await?);
     steps.push(measure("restore", admin(&bed.cluster, folder.path(), "restore archive --data restored")?).await?);
     Ok(steps)
+}
+
+/// Alternates first backups with and without a key. They are the worst case, because all that is fetched is also written.
+async fn encryption(cluster: &Cluster, folder: &Path, rounds: u32) -> Result<Figures, Failure> {
+    Process::spawn("keygen", &mut admin(cluster, folder, "backup keygen backup.key")?)?.wait(TIMEOUT)?;
+    let mut times = [Vec::new(), Vec::new()];
+    for (_, nth) in alternate(rounds, 2) {
+        let key = if nth == 1 { " --key-file backup.key" } else { "" };
+        times[nth].push(run("a backup", admin(cluster, folder, &format!("backup create trial{key}"))?).await?);
+        std::fs::remove_dir_all(folder.join("trial"))?;
+    }
+
+    let [plain, encrypted] = times;
+    Ok(figures!(
+        name = "encrypted",
+        seconds = median(encrypted.iter().map(|it| it.seconds)),
+        peak_mb = median(encrypted.iter().map(|it| it.peak_mb)),
+        ratio = ratio(&encrypted, &plain, |it| it.seconds),
+    ))
 }
 
 fn admin(cluster: &Cluster, folder: &Path, words: &str) -> Result<Command, Failure> {
@@ -88,7 +108,17 @@ fn admin(cluster: &Cluster, folder: &Path, words: &str) -> Result<Command, Failu
     Ok(command)
 }
 
-async fn measure(step: &'static str, mut command: Command) -> Result<Figures, Failure> {
+struct Cost {
+    seconds: f64,
+    peak_mb: f64,
+}
+
+async fn measure(step: &'static str, command: Command) -> Result<Figures, Failure> {
+    let Cost { seconds, peak_mb } = run(step, command).await?;
+    Ok(figures!(name = step, seconds, peak_mb))
+}
+
+async fn run(step: &'static str, mut command: Command) -> Result<Cost, Failure> {
     let (begun, mut process, mut peak) = (Instant::now(), Process::spawn(step, &mut command)?, 0);
     let has_ended = async || {
         // A process that has ended no longer reports its memory.
@@ -98,5 +128,5 @@ async fn measure(step: &'static str, mut command: Command) -> Result<Figures, Fa
     if !process.wait(TIMEOUT)?.success() {
         return Err(format!("{step} has failed: {}", process.stderr()).into());
     }
-    Ok(figures!(name = step, seconds = begun.elapsed().as_secs_f64(), peak_mb = figure(peak) / 1e6))
+    Ok(Cost { seconds: begun.elapsed().as_secs_f64(), peak_mb: figure(peak) / 1e6 })
 }
