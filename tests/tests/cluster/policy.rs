@@ -179,3 +179,25 @@ fn an_edit_takes_effect_once_every_node_has_it_and_a_restart_does_not_undo_an_op
     wait_policy(&cli, "/unmet/home", &json!([]));
     wait_policy(&cli, "/policy/policies", &json!([limits, { "home": "C" }]));
 }
+
+#[test]
+fn an_omitted_budget_returns_to_its_default_and_the_manuals_policies_keep_the_limits_for_splits() {
+    let cluster = Cluster::start("omitted-keys", cluster_tests::Size { nodes: 1, shards: 1 });
+    let cli = cluster.cli();
+    let apply = |text: &str| {
+        fs::write(cluster.folder().join("policy.toml"), text).unwrap();
+        cli.retry("admin policy apply policy.toml --dry-run");
+        cli.json("admin policy apply policy.toml", 0)
+    };
+    apply("read_standbys = 0\nreplace_after_s = 5\n[[policies]]\nsplit_above_fields = 100");
+
+    let caveats = apply("")["caveats"].to_string();
+    assert!(caveats.contains("switches automatic splits off") && caveats.contains("stays 5"), "{caveats}");
+    assert_eq!(cli.json("admin policy show", 0)["policy"].get("read_standbys"), None);
+
+    let manual = include_str!("../../../docs/regions.md");
+    for recipe in manual.split("```toml").skip(1).filter_map(|rest| rest.split("```").next()) {
+        let book = placement::ClusterPolicy::parse("regions.md", recipe, 64).unwrap().book.unwrap();
+        assert!(book.policies(64).of(placement::ShardId(2)).split.has_any(), "{recipe}");
+    }
+}

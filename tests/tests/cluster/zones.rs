@@ -20,7 +20,7 @@ fn adopt(cluster: &Cluster, shares: &str) -> Value {
         let regions = succeed(&cluster.cli(), "admin regions");
         let leads: u64 =
             regions["regions"].as_array().into_iter().flatten().filter_map(|it| it["leads"].as_u64()).sum();
-        if leads == 8 && *unmet == json!({ "replicas": [], "spread": [], "home": [] }) {
+        if leads == 8 && *unmet == json!({ "replicas": [], "spread": [], "home": [], "residency": [] }) {
             Ok(())
         } else {
             Err(unmet.to_string())

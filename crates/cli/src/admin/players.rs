@@ -10,16 +10,17 @@ use api_json::Refusal;
 use auth::SignedToken;
 use clap::{ArgGroup, Args, Subcommand};
 use client::AccountInfo;
+use serde::Serialize;
 use serde_json::json;
 use std::time::{Duration, Instant};
-use world::{AccountStatus, Millis, PlayerName, Standing};
+use world::{AccountStatus, Bucket, Millis, PlayerName, Standing};
 
 /// A deletion that shows no progress for this long waits for a shard.
 const STALL_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(Clone, Debug, Subcommand)]
 pub enum PlayerVerb {
-    /// Show an account: its status, wallet, land and logins
+    /// Show an account: its status, wallet, land and logins, and the shard and the home of its wallet
     Show {
         /// The player
         #[arg(value_parser = names::parse)]
@@ -133,7 +134,7 @@ async fn show(session: &Session<'_>, name: PlayerName) -> Result<(), Failure> {
     let account = session.service().account(session.resolve(name).await).await;
     let account =
         account.map_err(|error| session.explain("admin player show", &error))?.ok_or_else(|| unknown(name))?;
-    print_account(session, &account)
+    print_account(session, &account).await
 }
 
 async fn find(session: &Session<'_>, Search { name, external_id, subject, issuer }: Search) -> Result<(), Failure> {
@@ -147,24 +148,38 @@ async fn find(session: &Session<'_>, Search { name, external_id, subject, issuer
     let account = found.map_err(|error| session.explain("admin player find", &error))?;
     let not_linked =
         || Failure::new(Exit::Rejected, "no account has this identity").with_refusal(Refusal::not_linked());
-    print_account(session, &account.ok_or_else(|| name.map_or_else(not_linked, unknown))?)
+    print_account(session, &account.ok_or_else(|| name.map_or_else(not_linked, unknown))?).await
 }
 
-fn print_account(session: &Session<'_>, account: &AccountInfo) -> Result<(), Failure> {
+/// An account, and where its wallet, documents and mail are.
+#[derive(Serialize)]
+struct LocatedAccount<'a> {
+    #[serde(flatten)]
+    account: api_json::AccountAnswer,
+    shard: u32,
+    home: Option<&'a str>,
+}
+
+async fn print_account(session: &Session<'_>, account: &AccountInfo) -> Result<(), Failure> {
+    let bucket = Bucket::of_player(session.client.seed(), &account.name);
+    let located = tokio::try_join!(session.client.shard_of_wallet(account.name), session.client.homes());
+    let (shard, homes) = located.map_err(|error| session.explain("admin player show", &error))?;
+    let home = homes.map.of(bucket);
     if session.globals.json {
-        return stdout::json(&api_json::AccountAnswer::from(account));
+        return stdout::json(&LocatedAccount { account: account.into(), shard: shard.0, home });
     }
 
     let logins: Vec<String> =
         account.identities.iter().map(|login| format!("{} ({})", text::printable(&login.provider), login.id)).collect();
     stdout::text(&format!(
-        "{} is {}\n  wallet  {}, and {} on their way\n  land    {}\n  logins  {}\n",
+        "{} is {}\n  wallet  {}, and {} on their way\n  land    {}\n  logins  {}\n  shard   {shard}, {}\n",
         account.name,
         describe(account.status, account.is_banned, account.banned_until, account.deletion_due),
         text::count(account.acorns.0, "acorn"),
         account.pending,
         text::count(account.fields, "field"),
         if logins.is_empty() { "none".to_owned() } else { logins.join(", ") },
+        home.map_or_else(|| "which has no lasting home".to_owned(), |home| format!("at home in {home}")),
     ))
 }
 

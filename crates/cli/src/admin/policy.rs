@@ -1,19 +1,20 @@
 //! `admin policy show` and `admin policy apply`: the default read levels and the placement policy, which the cluster stores.
 
 use super::diff;
-use super::query::{query_directory, unexpected_answer};
+use super::query::{query_directory, query_snapshot, unexpected_answer};
 use crate::cluster::sizing;
 use crate::output::{Exit, Failure, stdout, text};
 use crate::session::Session;
 use clap::Subcommand;
 use paxos::NodeId;
-use placement::{ClusterPolicy, PolicyBook, Survive};
+use placement::{ClusterPolicy, PolicyBook, Residency, Survive};
 use serde_json::{Value, json};
 use settings::read_text;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use tokio::time::timeout;
-use wire::{DirectoryAnswer, DirectoryAsk, HomeChange, PolicyReport, PolicyReview, PolicySource};
+use wire::vitals::VitalsAsk;
+use wire::{ClusterSnapshot, DirectoryAnswer, DirectoryAsk, HomeChange, PolicyReport, PolicyReview, PolicySource};
 use world::rules::Difference;
 use world::{FeatureLevel, World};
 
@@ -29,10 +30,10 @@ pub enum PolicyVerb {
     Show,
     /// Show what a file's policy would change, and put it into force if the cluster can meet it
     #[command(
-        after_help = "Example:\n  icefarm admin policy apply maps/worlds/ice-age.toml --dry-run\n\nThe file's [[reads]] and [[policies]] replace all those in force. What `admin policy show` prints is such a file."
+        after_help = "Example:\n  icefarm admin policy apply maps/worlds/ice-age.toml --dry-run\n\nThe file's [[reads]] and [[policies]] replace all those in force, and an omitted read_standbys returns to its default. An omitted replace_after_s or only_in stays. What `admin policy show` prints is such a file."
     )]
     Apply {
-        /// A world file, or a file with only `[[reads]]`, `[[policies]]`, `replace_after_s` and `read_standbys`
+        /// A world file, or a file with only `[[reads]]`, `[[policies]]`, `only_in`, `replace_after_s` and `read_standbys`
         file: PathBuf,
         /// Only validate it, and show the changes
         #[arg(long)]
@@ -55,14 +56,19 @@ async fn query_report(session: &Session<'_>, action: &str) -> Result<PolicyRepor
     Ok(*report)
 }
 
-/// Prints the policy in force, as a file that `apply` takes.
-pub async fn show(session: &Session<'_>) -> Result<(), Failure> {
-    let report = query_report(session, "admin policy show").await?;
-    let policy = ClusterPolicy {
+fn in_force(report: &PolicyReport) -> ClusterPolicy {
+    ClusterPolicy {
         book: Some(report.book.clone()),
         replace_after_s: Some(report.replace_after_s),
         read_standbys: report.read_standbys,
-    };
+        resets_read_standbys: false,
+    }
+}
+
+/// Prints the policy in force, as a file that `apply` takes.
+pub async fn show(session: &Session<'_>) -> Result<(), Failure> {
+    let report = query_report(session, "admin policy show").await?;
+    let policy = in_force(&report);
     if session.globals.json {
         let mut answer = summary(&report);
         answer["policy"] = as_json(&policy)?;
@@ -83,9 +89,12 @@ pub async fn apply(session: &Session<'_>, file: &Path, dry_run: bool) -> Result<
     let action = format!("admin policy apply {name}");
     let text = read(file)?;
     let now = query_report(session, &action).await?;
-    let next = parse(session, &name, &text, now.shards)?;
-    let changes = differences(&now, &next);
-    let is_fragile = next.book.iter().flat_map(|book| &book.policies).any(|entry| entry.replicas == Some(1));
+    let mut next = parse(session, &name, &text, now.shards)?;
+    if now.read_standbys.is_some() && next.read_standbys.is_none() {
+        reset_read_standbys(&mut next, &query_snapshot(session, &action).await?);
+    }
+    let after = in_force(&now).updated(next.clone());
+    let (changes, notes) = (differences(&now, &after), side_effects(&now, &next, &after));
 
     // An earlier release has no homes to review, and a policy that cannot be met is refused again below.
     let review = match session.client.directory(DirectoryAsk::ReviewPolicy(Box::new(next.clone()))).await {
@@ -97,17 +106,15 @@ pub async fn apply(session: &Session<'_>, file: &Path, dry_run: bool) -> Result<
     };
     query_directory(session, &action, DirectoryAsk::ApplyPolicy { policy: Box::new(next), dry_run }).await?;
 
-    for caveat in &review.caveats {
+    let caveats = [review.caveats, notes, Vec::from_iter(untagged_newcomers(session, after.only_in()).await)].concat();
+    for caveat in &caveats {
         stdout::note(format_args!("{name}: {caveat}"));
-    }
-    if is_fragile {
-        stdout::note(format_args!("{name}: with replicas = 1, one lost disk loses the land of its shards for good"));
     }
     if session.globals.json {
         let changes: Vec<Value> = changes.iter().map(diff::to_json).collect();
         let outcome = if dry_run { "planned" } else { "changed" };
         return stdout::json(
-            &json!({ "outcome": outcome, "changes": changes, "homes": review.homes, "caveats": review.caveats }),
+            &json!({ "outcome": outcome, "changes": changes, "homes": review.homes, "caveats": caveats }),
         );
     }
     if changes.is_empty() {
@@ -122,13 +129,64 @@ pub async fn apply(session: &Session<'_>, file: &Path, dry_run: bool) -> Result<
     })
 }
 
-fn describe_home_change(HomeChange { from, to, shards, fields }: &HomeChange) -> String {
+/// On the wire, an omitted budget stays. Below feature level 7 no order can reset it, so it is set to what its default is now.
+fn reset_read_standbys(next: &mut ClusterPolicy, cluster: &ClusterSnapshot) {
+    if cluster.level >= FeatureLevel::SEVENTH {
+        next.resets_read_standbys = true;
+    } else {
+        next.read_standbys = u32::try_from(next.read_standby_budget(cluster.shards.len())).ok();
+    }
+}
+
+/// What `next` does, or leaves as it is, that its author may not expect. It leads to the policy `after`.
+fn side_effects(now: &PolicyReport, next: &ClusterPolicy, after: &ClusterPolicy) -> Vec<String> {
+    let entries = || after.book.iter().flat_map(|book| &book.policies);
+    let mut notes = Vec::new();
+    if entries().any(|entry| entry.replicas == Some(1)) {
+        notes.push("with replicas = 1, one lost disk loses the land of its shards for good".to_owned());
+    }
+    if now.book.policies.iter().any(|entry| entry.split.has_any()) && entries().all(|entry| entry.split.is_empty()) {
+        notes.push("it omits split_above_fields and split_above_per_s, which switches automatic splits off".to_owned());
+    }
+    if next.replace_after_s.is_none() && now.replace_after_s != ClusterPolicy::REPLACE_AFTER_S {
+        notes.push(format!("it omits replace_after_s, which stays {}", now.replace_after_s));
+    }
+
+    for home in now.book.only_in.iter().flat_map(|only_in| only_in.0.keys()) {
+        if after.only_in().is_none_or(|only_in| !only_in.0.contains_key(home)) {
+            notes.push(format!("it lifts the only_in of {home}, so those shards may be copied to any region"));
+        } else if next.only_in().is_none_or(|named| !named.0.contains_key(home)) {
+            notes.push(format!("it omits the only_in of {home}, which stays in force"));
+        }
+    }
+    notes
+}
+
+/// Warns that `only_in` protects no newcomer, if a process registers players without a tag.
+pub async fn untagged_newcomers(session: &Session<'_>, only_in: Option<&Residency>) -> Option<String> {
+    only_in?;
+    let nodes = session.client.vitals(VitalsAsk::Read).await.ok()?;
+    let mut states = nodes.values().filter_map(|node| node.deployment.as_ref()).flat_map(|it| &it.processes.states);
+    states.any(|state| state.settings.get("local_wallets").is_some_and(|value| value == "false")).then(|| {
+        "only_in does not keep new players in their regions while accounts.local_wallets is off: run `icefarm admin settings set \
+         accounts.local_wallets=true`"
+            .to_owned()
+    })
+}
+
+fn describe_home_change(HomeChange { from, to, shards, fields, wallets }: &HomeChange) -> String {
     let [from, to] = [from, to].map(|home| home.as_deref().unwrap_or("none"));
+    let wallets = wallets.map(|wallets| format!(" and {}", text::count(wallets, "wallet"))).unwrap_or_default();
     format!(
-        "home from {from} to {to}: {} with {}\n",
+        "home from {from} to {to}: {} with {}{wallets}\n",
         text::count((*shards).into(), "shard"),
         text::count(*fields, "owned field")
     )
+}
+
+/// Reads a file that has only a policy, without a cluster.
+pub fn read_alone(file: &Path, shards: u32) -> Result<ClusterPolicy, Failure> {
+    ClusterPolicy::parse(&file.display().to_string(), &read(file)?, shards).map_err(Failure::usage)
 }
 
 pub fn read(file: &Path) -> Result<String, Failure> {
@@ -168,10 +226,10 @@ fn differences(now: &PolicyReport, next: &ClusterPolicy) -> Vec<Difference> {
         before: Some(now.replace_after_s.to_string()),
         after: Some(next.to_string()),
     }));
-    changes.extend(next.read_standbys.filter(|next| Some(*next) != now.read_standbys).map(|next| Difference {
+    changes.extend((next.read_standbys != now.read_standbys).then(|| Difference {
         what: "read_standbys".to_owned(),
         before: now.read_standbys.map(|budget| budget.to_string()),
-        after: Some(next.to_string()),
+        after: next.read_standbys.map(|budget| budget.to_string()),
     }));
     changes
 }
@@ -180,7 +238,8 @@ fn differences(now: &PolicyReport, next: &ClusterPolicy) -> Vec<Difference> {
 pub async fn warn_if_different(session: &Session<'_>, name: &str, text: &str) {
     let Some(now) = report(session).await else { return };
     let is_in_force = |text: &str| {
-        PolicyBook::parse(name, text, now.shards).is_ok_and(|book| now.book.differences(&book, now.shards).is_empty())
+        let applied = |book| in_force(&now).updated(ClusterPolicy { book: Some(book), ..ClusterPolicy::default() });
+        PolicyBook::parse(name, text, now.shards).is_ok_and(|book| differences(&now, &applied(book)).is_empty())
     };
     // The operator's own file lacks the limits that `cluster init` has added to its copy.
     if !is_in_force(text) && !is_in_force(&sizing::with_split_limits(text)) {
@@ -217,6 +276,10 @@ pub fn warnings(report: &PolicyReport) -> Vec<String> {
         ),
         spread,
         ("led from outside the home that the policy names", "start, add or undrain a node there, or name other homes"),
+        (
+            "with a replica in a region that only_in excludes",
+            "`icefarm admin why SHARD` shows where: start or add nodes in the allowed regions",
+        ),
     ];
     let unmet = report.unmet.by_requirement().into_iter().zip(advice).filter(|((_, shards), _)| !shards.is_empty());
     let unmet = unmet.map(|((_, shards), (what, advice))| {

@@ -6,7 +6,7 @@
 use super::node_health;
 use super::query::{POLL_INTERVAL, query_nodes};
 use super::replica::change;
-use crate::output::{Failure, stdout, text};
+use crate::output::{Exit, Failure, stdout, text};
 use crate::session::Session;
 use crate::session::errors::start_command;
 use client::{NodeState, NodeStatus, Reason, ShardStatus};
@@ -27,20 +27,28 @@ struct Task {
 /// Repairs `node`, or with `dry_run` prints the steps.
 pub async fn run(session: &Session<'_>, node: NodeId, dry_run: bool) -> Result<(), Failure> {
     let tasks = tasks(session, node).await?;
-    if !dry_run {
-        for (done, task) in tasks.iter().enumerate() {
-            for &step in &task.steps {
-                let action = format!("[{}/{}] shard {}: {}", done + 1, tasks.len(), task.shard, step_name(&step));
-                change(session, &action, task.shard, step).await.map_err(|failure| {
-                    failure.hint(format!("run `icefarm admin repair {node}` again: it continues where it stopped"))
-                })?;
-            }
-            if !session.globals.json {
-                eprintln!("[{}/{}] shard {}: {node} is back", done + 1, tasks.len(), task.shard);
-            }
+    let mut refusal = None;
+    for (done, task) in tasks.iter().enumerate().filter(|_| !dry_run) {
+        match repair_shard(session, node, &format!("[{}/{}]", done + 1, tasks.len()), task).await {
+            // A shard whose `only_in` excludes the node must not keep the others a voter short.
+            Err(failure) if failure.status == Exit::Usage => refusal = refusal.or(Some(failure)),
+            result => result?,
         }
     }
-    report(session, node, dry_run, &tasks)
+    refusal.map_or_else(|| report(session, node, dry_run, &tasks), Err)
+}
+
+async fn repair_shard(session: &Session<'_>, node: NodeId, position: &str, task: &Task) -> Result<(), Failure> {
+    for &step in &task.steps {
+        let action = format!("{position} shard {}: {}", task.shard, step_name(&step));
+        change(session, &action, task.shard, step).await.map_err(|failure| {
+            failure.hint(format!("run `icefarm admin repair {node}` again: it continues where it stopped"))
+        })?;
+    }
+    if !session.globals.json {
+        eprintln!("{position} shard {}: {node} is back", task.shard);
+    }
+    Ok(())
 }
 
 fn report(session: &Session<'_>, node: NodeId, dry_run: bool, tasks: &[Task]) -> Result<(), Failure> {

@@ -181,7 +181,8 @@ pub async fn status(session: &Session<'_>) -> Result<(), Failure> {
     }
     lines.extend(balancing::status_lines(controls.as_ref(), on_hold == Some(true)));
     lines.extend(upgrade.map(|summary| format!("upgrade {summary}")));
-    let warnings = policy.as_ref().map(policy::warnings).unwrap_or_default();
+    let mut warnings = policy.as_ref().map(policy::warnings).unwrap_or_default();
+    warnings.extend(policy::untagged_newcomers(session, policy.as_ref().and_then(|it| it.book.only_in.as_ref())).await);
     if !warnings.is_empty() {
         lines.push(format!("policy  {}", warnings.join("\n        ")));
     }

@@ -140,6 +140,9 @@ pub fn check(plan: &Plan) -> Result<(), Failure> {
         // Only a warning, because more nodes may join later.
         stdout::note(format_args!("{}: [[policies]] {lack}", plan.world.file));
     }
+    for home in policies.unknown_homes(plan.shards) {
+        stdout::note(format_args!("{}: only_in restricts {home}, which is no shard's home", plan.world.file));
+    }
     if machines::count(&plan.addresses) < plan.voters {
         stdout::note(format_args!(
             "with fewer than {} machines, the voters of a shard share a machine, whose loss may stop it",

@@ -4,7 +4,9 @@
 
 use crate::home_map::HomeMap;
 use crate::keyring::Keyring;
+use crate::map::ShardId;
 use crate::policy::PolicyBook;
+use crate::residency::{Allowed, Residency};
 use crate::stored_settings::StoredSettings;
 use paxos::NodeId;
 use primitives::FeatureLevel;
@@ -80,20 +82,49 @@ impl ClusterRecord {
     pub fn is_empty(&self) -> bool {
         *self == Self::default()
     }
+
+    /// The feature level from which the policy and the homes can be sent and stored.
+    pub(crate) fn placement_since(&self) -> FeatureLevel {
+        if self.homes.is_empty() { self.policy.since() } else { self.policy.since().max(self.homes.since()) }
+    }
+
+    /// This record after a `change` of its policy.
+    pub(crate) fn with_policy(self, change: impl FnOnce(ClusterPolicy) -> ClusterPolicy) -> Self {
+        let before = self.policy.only_in().cloned().unwrap_or_default();
+        let policy = change(self.policy);
+        let shards = u32::try_from(self.homes.assigned.len()).unwrap_or(0);
+        let homes = match &policy.book {
+            Some(book) if book.only_in.is_some() && shards > 0 => self.homes.entering(&before, &book.policies(shards)),
+            Some(_) | None => self.homes,
+        };
+        Self { policy, homes, ..self }
+    }
+
+    /// Where the replicas of `shard` may be.
+    pub fn allowed(&self, shard: ShardId) -> Allowed<'_> {
+        self.policy.only_in().map(|only_in| self.homes.allowed(shard, only_in)).unwrap_or_default()
+    }
 }
 
 /// The settings that apply to the whole cluster. The parts change independently.
 /// `None` means "not set" in a record, and "unchanged" in an order.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 pub struct ClusterPolicy {
     /// Default read levels and placement, as in `world.toml`.
     pub book: Option<PolicyBook>,
     /// The replicas of a node that is silent for this many seconds are replaced; 0 means never. As in `live.toml`.
     pub replace_after_s: Option<u64>,
     /// The most standbys for readers in each region. Only `admin policy apply` sets it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default)]
     pub read_standbys: Option<u32>,
+    /// Only in an order: `read_standbys` returns to its default, unless the order sets it.
+    #[serde(default)]
+    pub resets_read_standbys: bool,
 }
+
+primitives::serialize_trailing!(ClusterPolicy as "ClusterPolicy" {
+    book, replace_after_s; read_standbys, resets_read_standbys
+});
 
 impl ClusterPolicy {
     /// The default of `replace_after_s`: longer than a machine takes to restart.
@@ -106,20 +137,41 @@ impl ClusterPolicy {
 
     /// The feature level from which a directory can record this policy.
     pub fn since(&self) -> FeatureLevel {
+        let of_book = self.book.as_ref().map_or(FeatureLevel::THIRD, PolicyBook::since);
         match self.read_standbys {
-            Some(_) => FeatureLevel::FOURTH,
-            None => self.book.as_ref().map_or(FeatureLevel::THIRD, PolicyBook::since),
+            _ if self.resets_read_standbys => FeatureLevel::SEVENTH,
+            Some(_) => of_book.max(FeatureLevel::FOURTH),
+            None => of_book,
         }
     }
 
-    /// This policy with the parts that `change` sets.
+    /// The restricted homes.
+    pub fn only_in(&self) -> Option<&Residency> {
+        self.book.as_ref()?.only_in.as_ref()
+    }
+
+    /// This policy after an operator's `change`. A book that has nothing but `only_in` leaves the entries as they are.
     #[must_use]
-    pub fn updated(self, change: Self) -> Self {
+    pub fn updated(self, mut change: Self) -> Self {
+        let only_in = Residency::updated(self.only_in().cloned(), change.only_in().cloned());
+        let is_bare =
+            |book: &mut PolicyBook| book.only_in.is_some() && book.reads.is_empty() && book.policies.is_empty();
+        change.book.take_if(|book| self.book.is_some() && is_bare(book));
+        self.overlaid(change).restricted_to(only_in)
+    }
+
+    /// This policy with the parts that `other` sets.
+    pub(crate) fn overlaid(self, other: Self) -> Self {
         Self {
-            book: change.book.or(self.book),
-            replace_after_s: change.replace_after_s.or(self.replace_after_s),
-            read_standbys: change.read_standbys.or(self.read_standbys),
+            book: other.book.or(self.book),
+            replace_after_s: other.replace_after_s.or(self.replace_after_s),
+            read_standbys: other.read_standbys.or(self.read_standbys.filter(|_| !other.resets_read_standbys)),
+            resets_read_standbys: false,
         }
+    }
+
+    fn restricted_to(self, only_in: Option<Residency>) -> Self {
+        Self { book: self.book.map(|book| PolicyBook { only_in, ..book }), ..self }
     }
 
     /// This policy with the parts of `files` that differ from those `adopted` last.
@@ -129,15 +181,19 @@ impl ClusterPolicy {
             let counts = files.is_some() && files != adopted && (adopted.is_some() || in_force.is_none());
             if counts { files.cloned() } else { in_force }
         }
-        Self {
+
+        let in_force = self.only_in().cloned();
+        let edited = Self {
             book: part(self.book, adopted.book.as_ref(), files.book.as_ref()),
             replace_after_s: part(
                 self.replace_after_s,
                 adopted.replace_after_s.as_ref(),
                 files.replace_after_s.as_ref(),
             ),
-            read_standbys: self.read_standbys,
-        }
+            ..self
+        };
+        let only_in = Residency::extended(in_force, edited.only_in().cloned());
+        edited.restricted_to(only_in)
     }
 }
 
@@ -156,6 +212,38 @@ mod tests {
         let applied = after(600).updated(after(60));
         assert_eq!(applied.clone().edited(&after(600), &after(600)), after(60));
         assert_eq!(applied.edited(&after(600), &after(30)), after(30));
+    }
+
+    fn policy(text: &str) -> ClusterPolicy {
+        ClusterPolicy::parse("policy", text, 8).unwrap()
+    }
+
+    #[test]
+    fn only_an_operators_explicit_only_in_lifts_a_restriction() {
+        let both = policy("only_in = { IR = ['IR'], TO = ['TO'] }");
+        for text in ["", "[[policies]]\nreplicas = 5", "only_in = { TO = ['TO'] }"] {
+            assert_eq!(both.clone().updated(policy(text)).only_in(), both.only_in(), "{text}");
+        }
+        for text in ["[[policies]]\nreplicas = 5", "only_in = {}", "only_in = { IR = ['IR', 'VA'], TO = 'anywhere' }"] {
+            assert_eq!(both.clone().edited(&policy(""), &policy(text)).only_in(), both.only_in(), "{text}");
+        }
+
+        assert_eq!(both.clone().updated(policy("only_in = {}")), policy(""));
+        assert_eq!(both.clone().updated(policy("only_in.TO = 'anywhere'")), policy("only_in.IR = ['IR']"));
+        assert_eq!(policy("only_in.IR = ['IR']").edited(&policy(""), &policy("only_in.TO = ['TO']")), both);
+    }
+
+    #[test]
+    fn a_file_with_nothing_but_only_in_keeps_the_entries() {
+        let in_force = policy("only_in.IR = ['IR']\n[[policies]]\nhome = 'IR'");
+        assert_eq!(in_force.updated(policy("only_in = {}")), policy("[[policies]]\nhome = 'IR'"));
+    }
+
+    #[test]
+    fn an_omitted_budget_stays_unless_the_order_resets_it() {
+        let in_force = policy("read_standbys = 0");
+        assert_eq!(in_force.clone().updated(policy("")), in_force);
+        assert_eq!(in_force.updated(ClusterPolicy { resets_read_standbys: true, ..policy("") }), policy(""));
     }
 
     #[test]

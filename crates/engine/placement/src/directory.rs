@@ -96,9 +96,8 @@ impl<R> Roster<R> {
     pub fn since(&self) -> FeatureLevel {
         let of_record = match &self.record {
             record if record.is_empty() => FeatureLevel::SECOND,
-            record if !record.settings.is_empty() => FeatureLevel::SIXTH,
-            record if record.homes.is_empty() => record.policy.since(),
-            _ => FeatureLevel::FOURTH,
+            record if !record.settings.is_empty() => record.placement_since().max(FeatureLevel::SIXTH),
+            record => record.placement_since(),
         };
         self.nodes.values().map(Location::since).fold(of_record, Ord::max)
     }
@@ -258,12 +257,14 @@ impl<R: Edition> Directory<R> {
                 self.change_record(|third| third.record.keys.extend(keys));
             }
             Order::Policy(policy) => {
-                self.change_record(|third| third.record.policy = mem::take(&mut third.record.policy).updated(*policy));
+                self.change_record(|third| {
+                    third.record = mem::take(&mut third.record).with_policy(|now| now.updated(*policy));
+                });
             }
             Order::PolicyFiles(files) => {
                 self.change_record(|third| {
-                    third.record.policy = mem::take(&mut third.record.policy).edited(&third.adopted, &files);
-                    third.adopted = mem::take(&mut third.adopted).updated(*files);
+                    third.record = mem::take(&mut third.record).with_policy(|now| now.edited(&third.adopted, &files));
+                    third.adopted = mem::take(&mut third.adopted).overlaid(*files);
                 });
             }
             Order::Rotate(step) => {
@@ -420,6 +421,26 @@ impl<R: Edition> Directory<R> {
     /// The same for its rules.
     pub fn restrict_rules(&mut self, restrict: impl FnOnce(R) -> R) {
         self.rules = self.rules.take().map(|rules| Box::new(restrict(*rules)));
+    }
+
+    /// Whether a reader needs feature level 7 for the policy, the homes or the moves.
+    pub fn has_seventh_level(&self) -> bool {
+        let moves = self.moves.values().chain(self.past.iter().map(|past| &past.what));
+        let levels =
+            moves.map(|it| it.reason.since()).chain([self.third.record.placement_since(), self.third.adopted.since()]);
+        levels.max() >= Some(FeatureLevel::SEVENTH)
+    }
+
+    /// Adapts a copy of the directory to a reader below feature level 7.
+    pub fn remove_seventh_level(&mut self) {
+        for it in self.moves.values_mut().chain(self.past.iter_mut().map(|past| &mut past.what)) {
+            it.reason = it.reason.for_level(FeatureLevel::SIXTH);
+        }
+        let Level3State { record, adopted, .. } = &mut self.third;
+        record.homes.reserved.clear();
+        for book in record.policy.book.iter_mut().chain(&mut adopted.book) {
+            *book = book.below_seventh_level();
+        }
     }
 
     /// The nodes of the cluster.

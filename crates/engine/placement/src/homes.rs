@@ -4,6 +4,7 @@
 //! the mean latency. It suggests a move only for a significant gain, so a shard whose players are everywhere stays where it is.
 
 use crate::map::ShardId;
+use crate::region::RegionName;
 use paxos::NodeId;
 use primitives::Millis;
 use serde::{Deserialize, Serialize};
@@ -77,6 +78,8 @@ pub struct Homes {
     pub spread: BTreeSet<ShardId>,
     /// The shards whose voters should be in different zones of one region.
     pub zoned: BTreeSet<ShardId>,
+    /// The only regions that may hold each restricted shard.
+    pub only_in: BTreeMap<ShardId, BTreeSet<RegionName>>,
     /// How far the regions are apart.
     pub distances: Distances,
     /// How many commands a second each shard takes.

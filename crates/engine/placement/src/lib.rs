@@ -21,6 +21,7 @@
 //! | [`planner`] | which replicas and leaders should move, and why |
 //! | `partners` | which nodes share a shard |
 //! | [`policy`] | default read levels, and where replicas and leaders should be |
+//! | [`residency`] | the only regions that may hold a home's shards |
 //! | [`splits`] | the limits above which shards are split, and where |
 //! | [`stored_settings`] | the settings that the directory stores for all processes |
 //! | [`keyring`] | the public keys that rotations have introduced |
@@ -49,6 +50,7 @@ pub mod policy;
 pub mod quorum_policy;
 pub mod read_level;
 pub mod region;
+pub mod residency;
 pub mod sla;
 pub mod splits;
 pub mod stored_settings;
@@ -73,6 +75,7 @@ pub use policy::{HomePolicy, Policies, Policy, PolicyBook, PolicyError, ReadLeve
 pub use quorum_policy::{FaultTolerance, QuorumPolicy};
 pub use read_level::{Level, NotALevel};
 pub use region::{RegionName, Regions};
+pub use residency::{Allowed, Residency};
 pub use sla::{NotAnSla, Rank, Sla};
 pub use stored_settings::{SettingChanges, StoredSettings};
 pub use topology::{Place, Topology};

@@ -3,7 +3,7 @@
 //! It is a pure function of what is known about nodes and shards. The controller, a dry run and the simulator call the
 //! same one, so what a dry run shows is what will happen.
 //!
-//! 1. Replicas leave lost nodes, then drained ones.
+//! 1. Replicas leave lost nodes, then drained ones, and then the regions that [residency](crate::residency) excludes.
 //! 2. A shard with a home ([`crate::homes`]) gets a replica there, and others nearby if that makes its decisions much faster. One that
 //!    should survive only a zone gets all its voters there, and skips the next step.
 //! 3. Voters are spread over regions: at once for shards that must survive the loss of a region, otherwise whenever nodes are evened out.
@@ -13,8 +13,8 @@
 //! 5. Leaders leave nodes that may not lead, and move nearer to their shard's home.
 //! 6. Nodes with far more commands than the mean hand shards over, and then the leaders are evened out.
 //!
-//! No move puts two replicas of a shard on one node. In a large cluster, a replica prefers a node that already shares shards with the
-//! other members.
+//! No move puts two replicas of a shard on one node, or one into an excluded region. In a large cluster, a replica prefers a node that
+//! already shares shards with the other members.
 //!
 //! A shard's weight is its number of owned fields plus 10,000, since an empty shard has a cost too. Its leader also bears its command rate.
 //! Small imbalances are tolerated unless an operator asks for a rebalance, so that nothing oscillates. A pinned shard takes no part
@@ -30,6 +30,7 @@ use crate::directory::{Duty, Move, Reason};
 use crate::homes::Homes;
 use crate::map::ShardId;
 use crate::partners::Partners;
+use crate::residency::Allowed;
 use crate::topology::Place;
 use paxos::{NodeId, QuorumSystem};
 use primitives::Bucket;
@@ -233,6 +234,7 @@ struct ShardState<'a> {
     planned: Vec<usize>,
     /// The regions where its leader should be, the best first.
     homes: Vec<usize>,
+    allowed: Allowed<'a>,
     /// Whether it should survive the loss of a region.
     must_spread: bool,
     /// The region for all its voters, if it should survive only a zone.
@@ -267,6 +269,7 @@ pub fn plan(
 ) -> Plan {
     let mut planner = Planner::new(nodes, shards, under_way, homes);
     planner.evacuate(limits.moves);
+    planner.enforce_residency(limits.moves);
     planner.gather(limits.moves);
     planner.place_at_home(limits.moves);
     planner.cluster_near_home(limits.moves);
@@ -340,6 +343,7 @@ impl<'a> Planner<'a> {
             let (own, must_spread) = (homes.of.get(&view.shard), homes.spread.contains(&view.shard));
             let rate = homes.busy.get(&view.shard).copied().unwrap_or(0);
             let is_pinned = homes.pinned.contains(&view.shard);
+            let allowed = Allowed(homes.only_in.get(&view.shard));
 
             // Without a home that has nodes, the voters gather where most of them are.
             let gathers_in = homes.zoned.contains(&view.shard).then(|| {
@@ -365,6 +369,7 @@ impl<'a> Planner<'a> {
                 moves: false,
                 planned: Vec::new(),
                 homes,
+                allowed,
                 must_spread,
                 gathers_in,
             })
@@ -415,6 +420,16 @@ impl<'a> Planner<'a> {
 
     fn average(&self, weight: impl Fn(&ShardState<'_>) -> u64) -> u64 {
         self.rows.iter().map(weight).sum::<u64>() / (self.rows.len() as u64).max(1)
+    }
+
+    /// Whether residency lets the node `at` hold a replica of `row`.
+    fn may_reside(&self, row: &ShardState<'_>, at: usize) -> bool {
+        row.allowed.contains(&self.nodes[at].region)
+    }
+
+    /// The nodes of `region` that may receive a replica of `row`, the least loaded first.
+    fn receivers(&self, row: &ShardState<'_>, region: usize) -> impl Iterator<Item = usize> {
+        self.eligible[region].iter().map(|(_, at)| *at).take_while(|at| self.may_reside(row, *at))
     }
 
     /// Ranks `at` as a leader location for `row`: the home and failover regions in order, then others by round-trip time. 0 if the shard

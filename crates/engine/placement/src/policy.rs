@@ -15,6 +15,7 @@ use crate::map::ShardId;
 use crate::quorum_policy::QuorumPolicy;
 use crate::read_level::Level;
 use crate::region::RegionName;
+use crate::residency::{Allowed, Residency};
 use crate::sla::Sla;
 use crate::splits::SplitLimits;
 use primitives::{Bucket, FeatureLevel};
@@ -32,6 +33,9 @@ pub struct PolicyBook {
     pub reads: Vec<ReadEntry>,
     /// The placement policies.
     pub policies: Vec<PolicyEntry>,
+    /// The restricted homes. In a change, `None` keeps those in force.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub only_in: Option<Residency>,
 }
 
 /// One `[[reads]]` entry.
@@ -46,7 +50,7 @@ pub struct ReadEntry {
 }
 
 /// One `[[policies]]` entry. A key that is `None` keeps the value of an earlier entry. See [`Policy`] for the keys.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[expect(missing_docs, reason = "`Policy` documents each key")]
 pub struct PolicyEntry {
     /// The first and the last shard; `None` means all.
@@ -56,9 +60,16 @@ pub struct PolicyEntry {
     pub survive: Option<Survive>,
     pub replicas: Option<usize>,
     pub quorum: Option<QuorumPolicy>,
-    #[serde(default, skip_serializing_if = "SplitLimits::is_empty")]
+    #[serde(default)]
     pub split: SplitLimits,
+    /// It belongs to the shares in `home`, and is replaced with them.
+    #[serde(default)]
+    pub reserve: u32,
 }
+
+primitives::serialize_trailing!(PolicyEntry as "PolicyEntry" {
+    shards, home, failover, survive, replicas, quorum; split, reserve
+});
 
 /// Where a shard's leader should be.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -105,6 +116,8 @@ impl Survive {
 pub struct Policy {
     /// Where its leader should be.
     pub home: HomePolicy,
+    /// The share of the shards that are kept for a later region, beside the shares in `home`.
+    pub reserve: u32,
     /// Where it should be led from if no replica at home can lead, the best region first.
     pub failover: Vec<RegionName>,
     /// What it should survive.
@@ -117,6 +130,17 @@ pub struct Policy {
     pub split: SplitLimits,
 }
 
+impl Policy {
+    /// The regions that may be the shard's lasting home.
+    pub fn homes(&self) -> Vec<&RegionName> {
+        match &self.home {
+            HomePolicy::Players => Vec::new(),
+            HomePolicy::Region(region) => vec![region],
+            HomePolicy::Shares(shares) => shares.keys().collect(),
+        }
+    }
+}
+
 /// The placement policy of every shard.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Policies {
@@ -124,6 +148,7 @@ pub struct Policies {
     shards: u32,
     /// The founding shards that an entry names.
     named: BTreeMap<ShardId, Policy>,
+    only_in: Residency,
 }
 
 impl Policies {
@@ -131,6 +156,7 @@ impl Policies {
     pub fn of(&self, shard: ShardId) -> &Policy {
         static DEFAULT: Policy = Policy {
             home: HomePolicy::Players,
+            reserve: 0,
             failover: Vec::new(),
             survive: Survive::Node,
             replicas: None,
@@ -153,10 +179,30 @@ impl Policies {
     /// The lasting home of `shard`, if the policy names it or `map` has assigned one.
     pub fn home_of<'a>(&'a self, shard: ShardId, map: &'a HomeMap) -> Option<&'a str> {
         match &self.of(shard).home {
+            HomePolicy::Players | HomePolicy::Region(_) if self.allowed(shard, map).is_restricted() => {
+                map.assigned_to(self.founder(shard))
+            }
             HomePolicy::Players => None,
             HomePolicy::Region(region) => Some(region.as_str()),
             HomePolicy::Shares(_) => map.assigned_to(self.founder(shard)),
         }
+    }
+
+    /// The restricted homes.
+    pub fn only_in(&self) -> &Residency {
+        &self.only_in
+    }
+
+    /// Where the replicas of `shard` may be, with the homes of `map`.
+    pub fn allowed(&self, shard: ShardId, map: &HomeMap) -> Allowed<'_> {
+        map.allowed(shard, &self.only_in)
+    }
+
+    /// Whether an operator may give `shard` the home `region`. Newcomers of a restricted home would settle there, so the shard's own
+    /// restriction must be as narrow.
+    pub fn may_lead_from(&self, shard: ShardId, map: &HomeMap, region: &str) -> bool {
+        let allowed = self.allowed(shard, map);
+        allowed.contains(region) && allowed.is_within(self.only_in.of(region))
     }
 }
 
@@ -189,12 +235,23 @@ impl ReadLevels {
 impl PolicyBook {
     /// The feature level from which a directory can record this book.
     pub fn since(&self) -> FeatureLevel {
+        if self.only_in.is_some() || self.policies.iter().any(|entry| entry.reserve > 0) {
+            return FeatureLevel::SEVENTH;
+        }
+
         let is_new = |entry: &PolicyEntry| {
             entry.survive == Some(Survive::Zone)
                 || matches!(entry.home, Some(HomePolicy::Shares(_)))
                 || !entry.split.is_empty()
         };
         if self.policies.iter().any(is_new) { FeatureLevel::FOURTH } else { FeatureLevel::THIRD }
+    }
+
+    /// This book for a reader below feature level 7.
+    #[must_use]
+    pub fn below_seventh_level(&self) -> Self {
+        let policies = self.policies.iter().map(|entry| PolicyEntry { reserve: 0, ..entry.clone() }).collect();
+        Self { reads: self.reads.clone(), policies, only_in: None }
     }
 
     /// The policy of each shard, in a world that was founded with this many.
@@ -204,6 +261,7 @@ impl PolicyBook {
             for shard in covered(entry.shards, shards) {
                 let policy = named.entry(shard).or_default();
                 policy.home = entry.home.clone().unwrap_or(std::mem::take(&mut policy.home));
+                policy.reserve = if entry.home.is_some() { entry.reserve } else { policy.reserve };
                 policy.failover = entry.failover.clone().unwrap_or(std::mem::take(&mut policy.failover));
                 policy.survive = entry.survive.unwrap_or(policy.survive);
                 policy.replicas = entry.replicas.or(policy.replicas);
@@ -211,7 +269,7 @@ impl PolicyBook {
                 policy.split = entry.split.or(policy.split);
             }
         }
-        Policies { shards, named }
+        Policies { shards, named, only_in: self.only_in.clone().unwrap_or_default() }
     }
 
     /// The default read levels, in a world that was founded with this many shards.

@@ -6,7 +6,7 @@
 //! would be misleading without anyone noticing.
 
 use serde::{Deserialize, Serialize};
-use std::{collections::BTreeMap, fmt, str::FromStr, time::Duration};
+use std::{borrow::Borrow, collections::BTreeMap, fmt, str::FromStr, time::Duration};
 use toml::Spanned;
 
 /// The longest round-trip time that a file may ask for: no real network is slower, and none of our time-outs is longer.
@@ -42,6 +42,12 @@ impl RegionName {
 
     /// The name as it is written.
     pub fn as_str(&self) -> &str {
+        &self.0
+    }
+}
+
+impl Borrow<str> for RegionName {
+    fn borrow(&self) -> &str {
         &self.0
     }
 }

@@ -1,5 +1,6 @@
 //! The regions, zones and machines of a set of nodes, and how well voters can be spread over them.
 
+use crate::residency::Allowed;
 use std::collections::BTreeMap;
 
 /// A node's failure domains. A node without a machine is one of its own, and a machine without a zone is a zone of its own.
@@ -57,6 +58,13 @@ impl<'a> FromIterator<Place<'a>> for Topology<'a> {
 }
 
 impl<'a> Topology<'a> {
+    /// The nodes in the `allowed` regions.
+    #[must_use]
+    pub fn within(&self, allowed: Allowed<'_>) -> Self {
+        let regions = self.0.iter().filter(|(region, _)| allowed.contains(region));
+        Self(regions.map(|(region, zones)| (*region, zones.clone())).collect())
+    }
+
     /// The regions, by name.
     pub fn regions(&self) -> impl ExactSizeIterator<Item = &'a str> {
         self.0.keys().copied()

@@ -7,7 +7,7 @@ use crate::accounts::{FirstLogin, TokenAsk};
 use crate::backup::{BackupAnswer, BackupAsk};
 use crate::client::{AnswerBody, Change, DiskState, Refusal, Reply, RequestBody};
 use crate::controls::ControlAsk;
-use crate::directory::{DirectoryAnswer, DirectoryAsk, PlacementReport};
+use crate::directory::{DirectoryAnswer, DirectoryAsk};
 use crate::forwarding::ForwardMessage;
 use crate::gateways::GatewaysAnswer;
 use crate::history::{HistoryAnswer, HistoryAsk, HistoryCall, HistoryFailure, HistoryQuery, HistoryReply, Period};
@@ -34,6 +34,7 @@ impl PeerMessage {
             }
             Self::Forward(message) => message.since(),
             Self::Health(report) if !report.relayed.is_empty() => FeatureLevel::SEVENTH,
+            Self::StatusReport(report) if !report.wallets.is_empty() => FeatureLevel::SEVENTH,
             Self::Pull { offset: Some(_), .. } | Self::Fragment(_) | Self::RosterCheck(_) => FeatureLevel::SIXTH,
             Self::StatusReport(report) if report.balancing.is_some() => FeatureLevel::SIXTH,
             Self::Errand { errand, .. } => errand.since(),
@@ -200,7 +201,8 @@ impl AnswerBody {
             Self::Heat(_) => FeatureLevel::SIXTH,
             Self::Node(report) if report.disk != DiskState::Sound => FeatureLevel::SEVENTH,
             Self::Node(report) if report.boot > 0 => FeatureLevel::SIXTH,
-            Self::Time(_) | Self::Push(_) | Self::Homes(_) => FeatureLevel::FOURTH,
+            Self::Homes(homes) => homes.map.since(),
+            Self::Time(_) | Self::Push(_) => FeatureLevel::FOURTH,
             Self::Upgrade(report) if !report.processes.is_empty() => FeatureLevel::SIXTH,
             Self::Node(report) if !report.machine.is_empty() => FeatureLevel::FIFTH,
             Self::Node(report) if !report.zone.is_empty() => FeatureLevel::FOURTH,
@@ -364,7 +366,8 @@ impl DirectoryAsk {
             | Self::Rules => FeatureLevel::SECOND,
             Self::AdoptKeepingMechanics(rules) => rules.since().max(FeatureLevel::SECOND),
             Self::ApplyPolicy { policy, .. } => policy.since(),
-            Self::ReviewPolicy(_) | Self::Snapshot => FeatureLevel::FOURTH,
+            Self::ReviewPolicy(policy) => policy.since().max(FeatureLevel::FOURTH),
+            Self::Snapshot => FeatureLevel::FOURTH,
             Self::Adopt(rules) => rules.since().max(FeatureLevel::THIRD),
             Self::Policy | Self::Rotate(_) => FeatureLevel::THIRD,
             Self::Control(ask) if matches!(**ask, ControlAsk::AnnounceRollback(_)) => FeatureLevel::SEVENTH,
@@ -377,14 +380,22 @@ impl DirectoryAnswer {
     fn since(&self) -> FeatureLevel {
         match self {
             Self::Controls(_) => FeatureLevel::SIXTH,
+            Self::Snapshot(snapshot)
+                if snapshot.directory.has_seventh_level() || snapshot.policy.since() >= FeatureLevel::SEVENTH =>
+            {
+                FeatureLevel::SEVENTH
+            }
             Self::Snapshot(snapshot) if snapshot.directory.has_controls() => FeatureLevel::SIXTH,
-            Self::Why(PlacementReport { layout: Some(layout), .. }) => layout.splits.since(),
-            Self::Why(why) => of_moves(why.past.iter().map(|past| &past.what).chain(&why.moving)),
+            Self::Why(why) => {
+                let moves = of_moves(why.past.iter().map(|past| &past.what).chain(&why.moving));
+                why.layout.as_ref().map_or(moves, |layout| moves.max(layout.splits.since()))
+            }
             Self::Plan(plan) => of_moves(plan.moves.iter()),
             Self::Regions(regions) if regions.iter().any(|region| region.standbys.is_some()) => FeatureLevel::FOURTH,
             Self::Jobs(_) | Self::Done(_) | Self::Regions(_) | Self::Rules { .. } => FeatureLevel::SECOND,
-            Self::Policy(report) if report.read_standbys.is_none() => report.book.since(),
-            Self::Policy(_) | Self::Review(_) => FeatureLevel::FOURTH,
+            Self::Policy(report) => report.since(),
+            Self::Review(review) if review.homes.iter().any(|change| change.wallets.is_some()) => FeatureLevel::SEVENTH,
+            Self::Review(_) => FeatureLevel::FOURTH,
             Self::Snapshot(snapshot) => snapshot
                 .directory
                 .nodes()

@@ -366,10 +366,13 @@ pub struct StatusReport {
     /// Omitted if it is empty, as below feature level 6.
     #[serde(default)]
     pub balancing: Option<BalancingReport>,
+    /// The number of wallets in each shard that it leads and that has any; empty below feature level 7.
+    #[serde(default)]
+    pub wallets: BTreeMap<ShardId, u64>,
 }
 
 primitives::serialize_trailing!(StatusReport as "Surveyed" {
-    location, roster, in_doubt, replicas, by_hand, leads, round_trips, demand, ages; cheers, standbys, balancing
+    location, roster, in_doubt, replicas, by_hand, leads, round_trips, demand, ages; cheers, standbys, balancing, wallets
 });
 
 /// What else decides whether a shard is moved or split.

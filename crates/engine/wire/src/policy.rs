@@ -3,6 +3,7 @@
 use paxos::NodeId;
 use placement::{PolicyBook, ShardId};
 use serde::{Deserialize, Serialize};
+use world::FeatureLevel;
 
 /// The policy in force, and how far the cluster follows it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -26,6 +27,17 @@ pub struct PolicyReport {
     pub read_standbys: Option<u32>,
 }
 
+impl PolicyReport {
+    /// The feature level that a reader needs.
+    pub(crate) fn since(&self) -> FeatureLevel {
+        match self.read_standbys {
+            _ if !self.unmet.residency.is_empty() => FeatureLevel::SEVENTH,
+            Some(_) => self.book.since().max(FeatureLevel::FOURTH),
+            None => self.book.since(),
+        }
+    }
+}
+
 /// What a policy would mean for the cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PolicyReview {
@@ -46,6 +58,9 @@ pub struct HomeChange {
     pub shards: u32,
     /// The number of their owned fields.
     pub fields: u64,
+    /// The number of their wallets; `None` below feature level 7.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub wallets: Option<u64>,
 }
 
 /// Where the policy in force comes from.
@@ -69,11 +84,14 @@ pub struct Unmet {
     pub spread: Vec<ShardId>,
     /// Shards that are led from outside the home that the policy names.
     pub home: Vec<ShardId>,
+    /// Shards with a replica in a region that `only_in` excludes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub residency: Vec<ShardId>,
 }
 
 impl Unmet {
     /// Each requirement's label for scripts and metrics, with its shards.
-    pub fn by_requirement(&self) -> [(&'static str, &[ShardId]); 3] {
-        [("replicas", &self.replicas), ("spread", &self.spread), ("home", &self.home)]
+    pub fn by_requirement(&self) -> [(&'static str, &[ShardId]); 4] {
+        [("replicas", &self.replicas), ("spread", &self.spread), ("home", &self.home), ("residency", &self.residency)]
     }
 }

@@ -74,11 +74,13 @@ pub enum ProcessFault {
     TimersOverdue,
     /// A restore holds the timers of a shard that a node leads.
     TimersHeld,
+    /// A node has a replica that `only_in` does not allow in its region.
+    ReplicasOutside,
 }
 
 impl ProcessFault {
     /// All faults.
-    pub const ALL: [Self; 16] = [
+    pub const ALL: [Self; 17] = [
         Self::GameServer,
         Self::NotServing,
         Self::StaleSeeds,
@@ -95,6 +97,7 @@ impl ProcessFault {
         Self::CutOff,
         Self::TimersOverdue,
         Self::TimersHeld,
+        Self::ReplicasOutside,
     ];
 
     /// The feature level with which this was introduced.
@@ -127,6 +130,7 @@ impl ProcessFault {
             Self::CutOff => "gateway_cut_off",
             Self::TimersOverdue => "timers_overdue",
             Self::TimersHeld => "timers_held",
+            Self::ReplicasOutside => "replicas_outside",
         }
     }
 }

@@ -87,6 +87,18 @@ pub enum Error {
     /// A recovery would be unsafe, or is impossible.
     #[error("{0}")]
     Refused(String),
+    /// Too few nodes are in the regions that may hold a shard.
+    #[error("`only_in` keeps shard {shard} in {regions}, where it needs {needed} of the nodes and finds {found}")]
+    Residency {
+        /// The shard.
+        shard: placement::ShardId,
+        /// Its allowed regions.
+        regions: String,
+        /// The number of its voters.
+        needed: usize,
+        /// The number of nodes in those regions.
+        found: usize,
+    },
     /// The local page store has failed.
     #[error(transparent)]
     Pages(#[from] PagesError),

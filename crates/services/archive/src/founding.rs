@@ -3,15 +3,19 @@
 //! The shards keep their ids and ranges. Each begins in configuration 1, which names the new disks, so no node of the old cluster can vote.
 
 use crate::audit::Audit;
+use crate::checkpoints::FIRST_SHARD;
 use crate::error::Error;
 use crate::replay::{Replay, inconsistent};
 use land::rebuild_estate_index;
 use paxos::{Configuration, Incarnation, NodeId, QuorumSystem, Slot};
 use placement::directory::HOME;
 use placement::homes::HomeSource;
-use placement::{Founding, Keyring, Membership, PolicyBook, SKIPPED_SLOTS, ShardId, ShardMap};
+use placement::{
+    Allowed, ClusterPolicy, ClusterRecord, Founding, Keyring, Membership, PolicyBook, Residency, SKIPPED_SLOTS, ShardId,
+};
 use std::collections::{BTreeMap, BTreeSet};
 use storage::Pages;
+use wire::{Directory, Order};
 use world::{FeatureLevel, Millis, RuleBook};
 
 /// No shard chooses this many slots per millisecond. So the first slot also exceeds those of an earlier restore from the same archive.
@@ -22,15 +26,16 @@ const CONFIGURATION: u64 = 1;
 #[derive(Debug)]
 pub struct NewCluster {
     world: Replay,
-    map: ShardMap,
+    members: BTreeMap<ShardId, Vec<NodeId>>,
 }
 
 impl NewCluster {
-    /// Assigns the shards as `founding` says, to disks of these incarnations. `keyring` has a rotation that the cluster inherits.
+    /// Assigns the shards as `founding` says, except that a restricted shard gets nodes in its allowed `regions`. `disks` has the nodes'
+    /// incarnations, and `keyring` a rotation that the cluster inherits.
     pub fn new(
         (mut world, audit): (Replay, &Audit),
         founding: &Founding,
-        disks: &BTreeMap<NodeId, Incarnation>,
+        (disks, regions): (&BTreeMap<NodeId, Incarnation>, &BTreeMap<NodeId, String>),
         keyring: &Keyring,
         now: Millis,
     ) -> Result<Self, Error> {
@@ -42,10 +47,16 @@ impl NewCluster {
         let highest = world.shards().map(|(_, slot, _)| slot.0).max().unwrap_or(0);
         let slot = Slot((highest + SKIPPED_SLOTS).max(now.0 * SLOTS_PER_MS));
         let has_timers = world.has_timers();
-        for info in map.shards() {
+        let record = world.directory().map(|directory| directory.record().clone()).unwrap_or_default();
+        let mut members = BTreeMap::new();
+        for (nth, info) in map.shards().iter().enumerate() {
+            let voters = match record.allowed(info.shard) {
+                allowed if allowed.is_restricted() => restricted_voters(founding, regions, allowed, (nth, info.shard))?,
+                _ => info.voters.clone(),
+            };
             let quorum =
-                QuorumSystem::majority(info.voters.iter().copied()).map_err(|error| inconsistent(info.shard, error))?;
-            let incarnations = info.voters.iter().filter_map(|node| Some((*node, *disks.get(node)?))).collect();
+                QuorumSystem::majority(voters.iter().copied()).map_err(|error| inconsistent(info.shard, error))?;
+            let incarnations = voters.iter().filter_map(|node| Some((*node, *disks.get(node)?))).collect();
             let shard = world.get_mut(info.shard)?;
             shard.slot = slot;
             shard.state.begin_history(
@@ -67,11 +78,12 @@ impl NewCluster {
             }
             // The job that would merge a frozen shard is dropped with the old directory.
             shard.state.thaw();
+            members.insert(info.shard, voters);
         }
 
         rebuild_estate_index(&mut world.parts(|_| true));
         world.checkpoint()?;
-        Ok(Self { world, map })
+        Ok(Self { world, members })
     }
 
     /// The feature level that the nodes' data needs.
@@ -79,11 +91,16 @@ impl NewCluster {
         self.world.shards().map(|(.., state)| state.level()).fold(FeatureLevel::THIRD, FeatureLevel::max)
     }
 
+    /// The record in the new cluster's directory.
+    pub fn record(&self) -> ClusterRecord {
+        self.world.directory().map(|directory| directory.record().clone()).unwrap_or_default()
+    }
+
     /// Writes the replicas of `node` into its empty page store.
     pub fn write_to(&mut self, node: NodeId, pages: &mut dyn Pages) -> Result<(), Error> {
         let mut memberships: Vec<_> = self.world.ended().shards().map(|shard| (shard, Membership::ENDED)).collect();
-        for info in self.map.shards() {
-            let (shard, is_member) = (info.shard, info.voters.contains(&node));
+        for (&shard, voters) in &self.members {
+            let is_member = voters.contains(&node);
             // A node learns of a child shard from its membership, even if it has no replica.
             memberships.push((shard, if is_member { Membership::Joined(CONFIGURATION) } else { Membership::Left(0) }));
             let mut before = None;
@@ -101,7 +118,56 @@ impl NewCluster {
     }
 }
 
+/// The voters of the `nth` shard: founders in the `allowed` regions, which take turns. Their order spreads them over zones.
+fn restricted_voters(
+    founding: &Founding,
+    regions: &BTreeMap<NodeId, String>,
+    allowed: Allowed<'_>,
+    (nth, shard): (usize, ShardId),
+) -> Result<Vec<NodeId>, Error> {
+    let is_allowed = |node: &NodeId| regions.get(node).is_some_and(|region| allowed.contains(region));
+    let nodes: Vec<NodeId> = founding.nodes.iter().copied().filter(is_allowed).collect();
+    if nodes.len() < founding.voters {
+        return Err(Error::Residency {
+            shard,
+            regions: allowed.to_string(),
+            needed: founding.voters,
+            found: nodes.len(),
+        });
+    }
+    Ok(nodes.iter().copied().cycle().skip(nth % nodes.len()).take(founding.voters).collect())
+}
+
 impl Replay {
+    /// The directory.
+    pub(crate) fn directory(&self) -> Option<&Directory> {
+        Some(self.shards().find(|(.., state)| state.holds(HOME))?.2.directory())
+    }
+
+    /// Applies the restrictions that were set after the point. Going back to an earlier point must not lift or widen them.
+    pub(crate) fn restrict_further(&mut self, later: Option<Residency>) -> Result<(), Error> {
+        let book = self.policies().cloned().unwrap_or_default();
+        let only_in = Residency::extended(later, book.only_in.clone());
+        if only_in == book.only_in || self.get_mut(FIRST_SHARD)?.state.level() < FeatureLevel::SEVENTH {
+            return Ok(());
+        }
+        self.apply_policy(ClusterPolicy { book: Some(PolicyBook { only_in, ..book }), ..ClusterPolicy::default() })
+    }
+
+    /// Changes the policy as an operator's order would.
+    pub fn apply_policy(&mut self, policy: ClusterPolicy) -> Result<(), Error> {
+        let state = &mut self.get_mut(FIRST_SHARD)?.state;
+        if policy.since() > state.level() {
+            return Err(Error::Refused(format!(
+                "the policy needs feature level {}, and the world is below it",
+                policy.since()
+            )));
+        }
+        let now = state.log_time();
+        let applied = state.directory_mut().apply(now, Order::Policy(Box::new(policy)));
+        applied.map(drop).map_err(|error| inconsistent(FIRST_SHARD, error))
+    }
+
     /// The latest rules that any shard has.
     pub fn rules(&self) -> Option<&RuleBook> {
         self.lands().into_iter().map(land::Land::rules).max_by_key(|rules| rules.version)
@@ -128,6 +194,6 @@ impl Replay {
 
     /// The policy in force.
     pub fn policies(&self) -> Option<&PolicyBook> {
-        self.shards().find(|(.., state)| state.holds(HOME))?.2.directory().record().policy.book.as_ref()
+        self.directory()?.record().policy.book.as_ref()
     }
 }

@@ -92,7 +92,9 @@ pub async fn apply_later_access(
     }
 
     copy.after(merge.version).try_for_each(|record| merge.merge_record(record))?;
+    let later = merge.directory.record().policy.only_in().cloned();
     let access = merge.finish()?;
+    world.restrict_further(later)?;
     let removed = if skips.removals { Vec::new() } else { removals.apply(world)? };
     Ok(LaterAccess { removed, damage, ..access })
 }
@@ -108,7 +110,7 @@ pub(crate) struct AccessMerge<'a> {
     version: u64,
     skips: &'a Skipped,
     world: &'a mut Replay,
-    /// A copy, of which only the keyring is used.
+    /// A copy, of which only the keyring and `only_in` are used.
     directory: Directory,
     now: Millis,
     skipped: BTreeSet<PlayerName>,

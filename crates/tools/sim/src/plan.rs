@@ -4,6 +4,8 @@ mod distances;
 mod regions;
 mod seeded;
 
+pub use regions::RESTRICTED_HOME;
+
 pub use distances::latencies;
 
 use crate::clock::{Clock, MS, Micros, SECOND, Time};
@@ -157,6 +159,10 @@ pub struct WorkloadPlan {
 /// What the run uses beyond farming and trading.
 #[derive(Clone, Debug, Default)]
 pub struct Features {
+    /// Whether the policy of a plan with zones keeps the shards of one home out of one region.
+    pub residency: bool,
+    /// Whether that policy keeps a shard in reserve.
+    pub reserve: bool,
     /// Whether players also cheer, and read cheers.
     pub cheers: bool,
     /// Whether clients also send keyed commands and bans.

@@ -2929,7 +2929,7 @@ export type Warning = {
  * `hot_spot`, `partition`, `gateway_down`, `gateway_not_serving`, `gateway_seeds_stale`, `game_server_failing`, `retention_delayed`,
  * `settings_differ`, `zone_risk`, `remote_copy_missing`, `label_suspect`, `memory_high`, `memory_full`, `heavy_callers`,
  * `settings_refused`, `settings_pending`, `settings_unusable`, `settings_overridden`, `disk_stalled`, `disk_full`, `gateway_cut_off`,
- * `timers_overdue`, `timers_held` or `unknown`. Later versions may add more.
+ * `timers_overdue`, `timers_held`, `replicas_outside` or `unknown`. Later versions may add more.
  */
 kind: string, 
 /**

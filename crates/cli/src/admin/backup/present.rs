@@ -86,6 +86,9 @@ pub fn failure(target: &Target, error: &Error) -> Failure {
         Error::Locked(_) => Failure::usage(message).hint(
             "name its file with a --key-file, after any new key; if it is lost, see \"The key\" in docs/operations.md",
         ),
+        Error::Residency { .. } => {
+            Failure::usage(error).hint("name nodes there with --node, or give --policy a file that changes only_in")
+        }
         Error::Overwrites => {
             Failure::machine(message).hint("\"Backups\" in docs/operations.md says what a store needs")
         }
@@ -123,6 +126,8 @@ pub fn cluster_failure(error: &Error) -> Failure {
             "leave --archive out, or add --at with a time before that copy was made; `icefarm admin restore` returns to the abandoned history",
         ),
         Error::Refused(_) | Error::OtherWorld => Failure::usage(error),
+        Error::Residency { .. } => Failure::usage(error)
+            .hint("add a node there, or change only_in with `icefarm admin policy apply`; if the directory has no quorum, give that file to --policy"),
         Error::Pages(error) if error.is_full() => {
             Failure::machine("the disk is full").hint("free some space, and run this again")
         }

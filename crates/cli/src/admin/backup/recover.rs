@@ -5,6 +5,7 @@ use super::lost_nodes;
 use super::present::{self, cluster_failure, point_json};
 use super::scratch::{self, random};
 use crate::admin::gateways::warn_of_seeds;
+use crate::admin::policy;
 use crate::args::Globals;
 use crate::output::text::moment;
 use crate::output::{Failure, stdout, text};
@@ -48,6 +49,9 @@ pub struct RecoverArgs {
     /// Use the archive only up to this time, because what follows is damaged or abandoned
     #[arg(long, value_name = "TIME", value_parser = parse_moment, requires = "archive")]
     pub at: Option<Millis>,
+    /// If the directory has no quorum: change the policy as `icefarm admin policy apply` would, to lift an `only_in` whose regions are lost
+    #[arg(long, value_name = "FILE")]
+    pub policy: Option<PathBuf>,
     /// Only say what may be lost, and who is concerned
     #[arg(long)]
     pub dry_run: bool,
@@ -69,7 +73,9 @@ pub fn run(globals: &Globals, args: &RecoverArgs) -> Result<(), Failure> {
     with_session(globals, false, async |session| {
         let nodes = ClusterNodes::connect(&session.client).await;
         let lost = lost_nodes::resolve(session, &nodes, &args.lost).await?;
-        let recovery = Recovery { nodes: &nodes, cluster: session.cluster, lost, id: random()? };
+        let shards = u32::try_from(session.client.founding_shards()).unwrap_or(u32::MAX);
+        let policy = args.policy.as_deref().map(|file| policy::read_alone(file, shards)).transpose()?;
+        let recovery = Recovery { nodes: &nodes, cluster: session.cluster, lost, id: random()?, policy };
         let (scratch, failed) = (|| scratch::world(args.scratch.as_deref()), |error| cluster_failure(&error));
         let last_point = last_point.flatten();
         // Fencing cannot be undone, so even with --yes the plan must first show that the recovery is possible.

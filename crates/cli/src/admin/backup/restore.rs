@@ -7,6 +7,7 @@ use super::keys::KeyArgs;
 use super::present::{self, audit_json, audit_text, point_json};
 use super::reapplied::{self, SkipArgs};
 use super::scratch::{self, random};
+use crate::admin::policy;
 use crate::args::Globals;
 use crate::cluster::files::NodeAddress;
 use crate::cluster::inheritance::{Inheritance, OldKeys};
@@ -21,7 +22,7 @@ use api_json::times::parse_moment;
 use archive::{Audit, Catalog, Error, NewCluster, Point, Replay, Source, Store};
 use archive_io::Target;
 use paxos::{Incarnation, NodeId};
-use placement::{ClusterId, Founding, KeyKind, Keyring};
+use placement::{ClusterId, ClusterRecord, Founding, KeyKind, Keyring};
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -32,8 +33,8 @@ use world::{Millis, RuleBook, World};
 #[derive(Clone, Debug, clap::Args)]
 #[command(after_help = "\
 Examples:
-  icefarm admin restore /mnt/backups/farm --data restored --keys icefarm-data && icefarm up --data restored
-  icefarm admin restore s3://backups/farm --data restored --keys farm --at 2026-12-24T18:00:00Z \\
+  icefarm admin restore /mnt/backups/farm --key-file backup.key --data restored --keys icefarm-data && icefarm up --data restored
+  icefarm admin restore s3://backups/farm --key-file backup.key --data restored --keys farm --at 2026-12-24T18:00:00Z \\
       --node 10.0.0.1:4400,8080 --node 10.0.0.2:4400,8080 --node 10.0.0.3:4400,8080")]
 pub struct RestoreArgs {
     /// The archive: a directory, or `s3://BUCKET/PREFIX`
@@ -47,7 +48,7 @@ pub struct RestoreArgs {
     #[arg(long, value_parser = clap::value_parser!(u32).range(..=1_000))]
     pub nodes: Option<u32>,
     /// A node's address, as for `icefarm cluster init`; once for each node
-    #[arg(long = "node", value_name = "HOST:PORT,HTTP-PORT[,REGION]", conflicts_with = "nodes")]
+    #[arg(long = "node", value_name = "HOST:PORT,HTTP-PORT[,REGION[,ZONE]]", conflicts_with = "nodes")]
     pub addresses: Vec<String>,
     #[command(flatten)]
     pub machines: MachineArgs,
@@ -63,6 +64,9 @@ pub struct RestoreArgs {
     /// Restore the last point even if some shards did not answer; what other shards had from them since is settled as in `recover`
     #[arg(long, conflicts_with = "at")]
     pub partial: bool,
+    /// Change the archived policy as `icefarm admin policy apply` would, for instance to lift an `only_in` that the new nodes cannot meet
+    #[arg(long, value_name = "FILE")]
+    pub policy: Option<PathBuf>,
     #[command(flatten)]
     pub skip: SkipArgs,
 }
@@ -80,9 +84,7 @@ pub fn run(globals: &Globals, args: &RestoreArgs) -> Result<(), Failure> {
         return Err(Failure::usage("--keys is inside --data, where it would be replaced").hint("name another --data"));
     }
 
-    let destination = Destination::claim(&args.data)?;
     let (point, audit, cluster) = block_on(restore(globals, args, addresses))?;
-    destination.keep()?;
     if args.keys.is_none() {
         stdout::note(
             "without --keys, the players' tokens and recovery codes are void: `icefarm cluster token NAME` issues new ones",
@@ -112,6 +114,12 @@ async fn restore(
 ) -> Result<(Point, Audit, ClusterId), Failure> {
     let (store, failed) = (args.archive_keys.open(&args.target)?, |error| present::failure(&args.target, &error));
     let catalog = Catalog::read(&*store).await.map_err(failed)?;
+    let policy =
+        args.policy.as_deref().map(|file| policy::read_alone(file, catalog.source.founding_shards)).transpose()?;
+    let point = choose_point(&*store, &catalog, args).await.map_err(failed)?;
+
+    // Claiming erases what an interrupted restore has left, so a missing key is found first.
+    let destination = Destination::claim(&args.data)?;
     let old_keys = args.keys.as_deref().map(|keys| OldKeys::read(keys, catalog.source.cluster)).transpose()?;
     let voters = args.voters.unwrap_or_else(|| init::default_voters(addresses.len()));
     let mut plan = Plan {
@@ -124,7 +132,6 @@ async fn restore(
     };
     plan.founding().map().map_err(Failure::usage)?;
 
-    let point = choose_point(&*store, &catalog, args).await.map_err(failed)?;
     let mut world = scratch::world(Some(&args.data))?;
     replay(globals, &*store, &point, &mut world).await.map_err(failed)?;
     report_pins(globals, &world);
@@ -151,6 +158,7 @@ async fn restore(
     .await
     .map_err(failed)?;
     reapplied::report(globals, &args.skip, &later)?;
+    policy.map(|policy| world.apply_policy(policy)).transpose().map_err(failed)?;
     let audit = archive::audit(&mut world).map_err(failed)?;
 
     // The world's name is in no log, and so in no archive.
@@ -169,14 +177,17 @@ async fn restore(
         .iter()
         .map(|node| Ok((*node, Incarnation(random()?))))
         .collect::<Result<BTreeMap<_, _>, Failure>>()?;
-    let mut new = NewCluster::new((world, &audit), &founding, &disks, &keyring, init::now()).map_err(failed)?;
+    let regions =
+        (1..).map(NodeId).zip(plan.addresses.iter().map(|address| address.place().region.to_owned())).collect();
+    let mut new =
+        NewCluster::new((world, &audit), &founding, (&disks, &regions), &keyring, init::now()).map_err(failed)?;
     for &node in disks.keys() {
         present::step(
             globals,
             &json!({ "outcome": "writing", "node": node.to_string() }),
             &format!("writing the data of {node}"),
         );
-        write_data(&args.data.join(format!("{node}/data")), (cluster, node), (&founding, &disks), &keyring, &mut new)?;
+        write_data(&args.data.join(format!("{node}/data")), (cluster, node), (&founding, &disks), &mut new)?;
     }
 
     if let Some(rotation) = &rotation {
@@ -189,6 +200,7 @@ async fn restore(
     if let Some(template) = &plan.template {
         template.announce();
     }
+    destination.keep()?;
     Ok((point, audit, cluster))
 }
 
@@ -253,7 +265,6 @@ fn write_data(
     path: &Path,
     (cluster, node): (ClusterId, NodeId),
     (founding, disks): (&Founding, &BTreeMap<NodeId, Incarnation>),
-    keyring: &Keyring,
     new: &mut NewCluster,
 ) -> Result<(), Failure> {
     let prepare = || {
@@ -261,10 +272,11 @@ fn write_data(
         let stores = data.open_stores(StoreOptions::default())?;
         data.raise_level(new.level())?;
         data.store_founding(founding)?;
-        if !keyring.0.is_empty() {
-            // Otherwise the node would refuse the old key's tokens until the directory has a leader.
+        // Until the directory has a leader, the node would otherwise refuse the old key's tokens, and know of no restriction.
+        let ClusterRecord { keyring, policy, homes, .. } = new.record();
+        if !keyring.0.is_empty() || policy.only_in().is_some() {
             let mut roster = data.roster::<RuleBook>();
-            roster.record.keyring.clone_from(keyring);
+            roster.record = ClusterRecord { keyring, policy, homes, ..roster.record };
             data.store_roster(&roster)?;
         }
         disks.iter().try_for_each(|(other, disk)| data.meet(*other, *disk))?;

@@ -47,7 +47,7 @@ impl PolicyFiles {
         ClusterPolicy {
             book: by_book.filter(|files| files.policies == self.own.policies).map(|_| self.book.clone()),
             replace_after_s: by_seconds.map(|files| files.replace_after_s),
-            read_standbys: None,
+            ..ClusterPolicy::default()
         }
     }
 
@@ -60,7 +60,7 @@ impl PolicyFiles {
         ClusterPolicy {
             book: all(|files| files.policies).then(|| self.book.clone()),
             replace_after_s: all(|files| files.replace_after_s).then_some(self.own.replace_after_s),
-            read_standbys: None,
+            ..ClusterPolicy::default()
         }
     }
 

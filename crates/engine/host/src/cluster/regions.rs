@@ -1,7 +1,8 @@
-//! What this node knows about the other regions: their distance, and how far their copies of its shards lag.
+//! What this node knows about the other regions: their distance, which shards they may hold, and how far their copies of its shards lag.
 
 use super::Cluster;
 use paxos::NodeId;
+use placement::ShardId;
 use std::collections::BTreeMap;
 use wire::HomesReport;
 
@@ -23,11 +24,18 @@ impl Cluster {
         Some(&self.roster().nodes.get(&node)?.region).filter(|region| **region != self.location().region)
     }
 
-    /// How many of the chosen slots of `leader` no other region is known to have; 0 if there is no other region.
-    pub fn remote_lag(&self, leader: &paxos::Replica) -> u64 {
+    /// Whether residency lets `node` hold a replica of `shard`. A node that the roster does not list may hold no restricted shard.
+    pub fn may_hold(&self, node: NodeId, shard: ShardId) -> bool {
+        let location = if node == self.me() { Some(self.location()) } else { self.roster().nodes.get(&node) };
+        self.roster().record.allowed(shard).contains(location.map_or("", |location| &location.region))
+    }
+
+    /// How many of the chosen slots of `leader` no other region is known to have; 0 if no other region may have `shard`.
+    pub fn remote_lag(&self, shard: ShardId, leader: &paxos::Replica) -> u64 {
         let abroad = leader.configuration().members().filter(|node| self.other_region(*node).is_some());
         let lag = |node| leader.lag(node).map_or(leader.chosen().0, |lag| lag.saturating_sub(leader.in_flight()));
-        let without_copy = || self.peers().iter().find_map(|node| self.other_region(*node)).map(|_| leader.chosen().0);
+        let could_have_copy = |node: &NodeId| self.other_region(*node).is_some() && self.may_hold(*node, shard);
+        let without_copy = || self.peers().iter().any(could_have_copy).then(|| leader.chosen().0);
         abroad.map(lag).min().or_else(without_copy).unwrap_or(0)
     }
 }

@@ -211,7 +211,7 @@ impl ClusterView<'_> {
         if view.frozen || occupied.merging.contains(&view.shard) {
             return Some("it is being merged".to_owned());
         }
-        if self.moves.contains_key(&view.shard) {
+        if self.moves.contains_key(&view.shard) || self.excluded_member(view).is_some() {
             return Some("one of its replicas is moving".to_owned());
         }
 

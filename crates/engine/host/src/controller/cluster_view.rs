@@ -7,7 +7,7 @@ use super::{Action, controls};
 use paxos::NodeId;
 use placement::directory::{Control, Duty, Job, JobOutcome, Move, Reason, Task};
 use placement::planner::{Balancing, Handover, Limits, NodeView, Plan, ShardView, plan};
-use placement::{Homes, JobId, Policies, ShardId};
+use placement::{ClusterPolicy, Homes, JobId, Policies, ShardId};
 use primitives::FeatureLevel;
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -33,6 +33,8 @@ pub(super) struct ClusterView<'a> {
     pub(super) lagging: &'a BTreeMap<ShardId, Vec<NodeId>>,
     /// The entries of the large journals, by shard.
     pub(super) journals: &'a BTreeMap<ShardId, u64>,
+    /// The number of wallets, by shard.
+    pub(super) wallets: &'a BTreeMap<ShardId, u64>,
     /// The nodes that have been silent for so long that their remote copies get successors.
     pub(super) absent: BTreeSet<NodeId>,
     /// The directory's shard, while a cut link keeps balancing from moving it.
@@ -44,6 +46,8 @@ pub(super) struct ClusterView<'a> {
     /// Whether the directory lists every node that has reported.
     pub(super) lists_all: bool,
     pub(super) homes: Homes,
+    /// The policy in force, and what it means for each shard.
+    pub(super) policy: &'a ClusterPolicy,
     pub(super) policies: &'a Policies,
     pub(super) readers: &'a Readers,
     pub(super) profiles: &'a Profiles,
@@ -86,7 +90,7 @@ impl ClusterView<'_> {
         paused.any(|(_, job)| match reason {
             Reason::Uneven => job.task == Task::Rebalance,
             Reason::Drained | Reason::Lost => job.task.node() == Some(from),
-            Reason::Asked | Reason::Home | Reason::Crowded | Reason::Zones => false,
+            Reason::Asked | Reason::Home | Reason::Crowded | Reason::Zones | Reason::Residency => false,
         })
     }
 
@@ -110,6 +114,9 @@ impl ClusterView<'_> {
                 None => Some(format!("there is no node {to}: `icefarm admin nodes` lists them")),
                 Some(node) if !node.up => Some(format!("{to} is silent")),
                 Some(node) if node.duty == Duty::Nothing => Some(format!("{to} is drained, or about to be")),
+                Some(_) if self.is_excluded(shard, to) => {
+                    Some(format!("`only_in` keeps shard {shard} in {}, and {to} is not there", self.allowed(shard)))
+                }
                 Some(_) => None,
             }
         };
@@ -127,15 +134,17 @@ impl ClusterView<'_> {
             let is_needless = reason == Reason::Drained && !self.must_be_empty(from) && !self.is_lost(from);
             let needs_replacing =
                 |&voter: &NodeId| voter != from && self.is_lost(voter) && !self.is_paused(voter, Reason::Lost);
-            // The move is paused, and blocks the replacement of a lost voter.
-            let is_in_the_way = self.is_paused(from, reason) && view.voters.iter().any(needs_replacing);
+            // The move is paused, and blocks the replacement of a lost voter, or of a member in an excluded region.
+            let is_in_the_way = self.is_paused(from, reason)
+                && (view.voters.iter().any(needs_replacing) || self.excluded_member(view).is_some_and(|it| it != from));
             // If an operator has promoted `to` meanwhile, the shard keeps both voters when the move was optional. It also keeps both when
             // only two of three would remain, which tolerate no failure; another node may then replace `from`.
             let is_optional =
                 matches!(reason, Reason::Uneven | Reason::Home | Reason::Crowded | Reason::Zones) || is_needless;
             let is_needed = reason != Reason::Asked && view.voters.len() == 3;
             let keeps_both = old && new && view.voters.len() > 2 && (is_optional || is_needed);
-            let is_unwanted = !new && (self.must_be_empty(to) || is_needless || is_in_the_way);
+            let is_closed = self.must_be_empty(to) || self.is_excluded(shard, to);
+            let is_unwanted = !new && (is_closed || is_needless || is_in_the_way);
             if !old || keeps_both || is_gone(to) || self.is_lost(to) || is_unwanted {
                 if !new && view.standbys.contains(&to) && !self.awaits_successor(view, to) {
                     // The request may be lost, so the move stays listed until the standby is gone.
@@ -210,15 +219,16 @@ impl ClusterView<'_> {
         self.node(node).is_some_and(|view| view.lost)
     }
 
-    /// Removes the standbys from drained, removed and lost nodes. Voters leave them by the planner's moves.
+    /// Removes the standbys from drained, removed and lost nodes, and from excluded regions. Voters leave them by the planner's moves.
     pub(super) fn evict_standbys(&self) -> Vec<Action> {
         let empties = |node| self.must_be_empty(node) || self.is_lost(node);
         let goes = |node: &NodeId| empties(*node) && !self.is_paused(*node, Reason::Drained);
         let is_active = |moving: &Move| !self.is_paused(moving.from, moving.reason);
         let still = self.shards.values().filter(|view| !self.moves.get(&view.shard).is_some_and(is_active));
         let leaving = still.filter_map(|view| {
-            let may_go = |node: &NodeId| !self.outlasts_drain(view, *node) && !self.awaits_successor(view, *node);
-            Some((view, view.standbys.iter().copied().filter(goes).find(may_go)?))
+            let is_due =
+                |node: &NodeId| self.is_excluded(view.shard, *node) || goes(node) && !self.outlasts_drain(view, *node);
+            Some((view, view.standbys.iter().copied().filter(is_due).find(|node| !self.awaits_successor(view, *node))?))
         });
         leaving.map(|(view, node)| change(view, Change::Remove(node))).collect()
     }
@@ -442,7 +452,7 @@ impl ClusterView<'_> {
     fn progress(&self, job: &Job) -> (JobState, u32, String) {
         let left = self.remaining(job.task);
         if let Task::Split { .. } | Task::Merge(_) = job.task {
-            return (JobState::Running, left, self.merge_obstacle(job.task).unwrap_or_default());
+            return (JobState::Running, left, self.range_obstacle(job.task).unwrap_or_default());
         }
         let concerns = |from: NodeId| job.task.node().is_none_or(|node| from == node);
         let moving = self.moves.values().filter(|moving| concerns(moving.from)).count();

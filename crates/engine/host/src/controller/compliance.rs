@@ -4,7 +4,8 @@ use super::ClusterView;
 use placement::directory::{Duty, Task};
 use placement::homes::HomeSource;
 use placement::planner::{NodeView, ShardView};
-use placement::{ClusterPolicy, HomePolicy, Survive, Topology};
+use placement::{Allowed, ClusterPolicy, HomePolicy, PolicyBook, Survive, Topology};
+use std::collections::BTreeMap;
 use wire::{PolicyReview, Unmet};
 
 /// The topology of those `nodes` that may hold replicas.
@@ -15,25 +16,41 @@ pub(super) fn in_service<'a>(nodes: impl IntoIterator<Item = &'a NodeView>) -> T
 impl ClusterView<'_> {
     /// The shards that do not meet the policy, in a world whose shards were founded with this many `voters`.
     pub(super) fn unmet(&self, voters: usize) -> Unmet {
-        let (cluster, mut unmet) = (in_service(&self.nodes), Unmet::default());
+        let (parts, mut unmet) = (self.parts_of(&in_service(&self.nodes)), Unmet::default());
         for (&shard, view) in &self.shards {
             let (policy, count) = (self.policies.of(shard), view.voters.len());
             if policy.replicas.map_or(count < voters, |replicas| count != replicas) {
                 unmet.replicas.push(shard);
             }
-            if !self.is_spread(view, &cluster) {
+            if !self.is_spread(view, &parts[&self.allowed(shard)]) {
                 unmet.spread.push(shard);
+            }
+            if self.excluded_member(view).is_some() {
+                unmet.residency.push(shard);
             }
 
             let is_overruled =
                 self.directory.homes().get(&shard).is_some_and(|home| home.chosen == HomeSource::Operator);
             let home = self.policies.home_of(shard, &self.directory.record().homes);
-            let is_away = self.region(view.leader).is_some_and(|region| Some(region) != home);
+            let is_away = self.awaits_home(shard)
+                || home.zip(self.region(view.leader)).is_some_and(|(home, region)| region != home);
             if policy.home != HomePolicy::Players && is_away && !is_overruled {
                 unmet.home.push(shard);
             }
         }
         unmet
+    }
+
+    /// The part of `cluster` that is open to each restriction, and to none. Many shards share one.
+    fn parts_of<'n>(&self, cluster: &Topology<'n>) -> BTreeMap<Allowed<'_>, Topology<'n>> {
+        let only_in = self.policies.only_in();
+        let restrictions = only_in.0.keys().map(|home| only_in.of(home.as_str())).chain([Allowed::default()]);
+        restrictions.map(|allowed| (allowed, cluster.within(allowed))).collect()
+    }
+
+    /// The book that would be in force after `change`, if that has one.
+    fn book_after(&self, change: &ClusterPolicy) -> Option<PolicyBook> {
+        self.policy.clone().updated(change.clone()).book.filter(|_| change.book.is_some())
     }
 
     /// Whether a shard's replicas are where `survive` wants them, or else as far apart as the `cluster` allows.
@@ -67,17 +84,17 @@ impl ClusterView<'_> {
     pub(super) fn admit(&self, policy: &ClusterPolicy, founded: (u32, usize)) -> Result<(), String> {
         // Any client may have built the value, so it passes through the checks of a file.
         ClusterPolicy::parse("the policy", &policy.to_string(), founded.0).map_err(|error| error.problem)?;
-        let obstacles = policy.book.iter().flat_map(|book| book.obstacles(&in_service(&self.nodes), founded));
-        let obstacles: Vec<String> = obstacles.collect();
+        let Some(book) = self.book_after(policy) else { return Ok(()) };
+        let obstacles = Vec::from_iter(book.obstacles(&in_service(&self.nodes), founded));
         if obstacles.is_empty() {
-            return Ok(());
+            return self.check_residency(&book);
         }
         Err(format!("[[policies]] {}: add nodes first, or change the policy", obstacles.join("; and ")))
     }
 
     /// What an admitted policy would mean for this cluster.
     pub(super) fn review(&self, policy: &ClusterPolicy, founded: (u32, usize)) -> PolicyReview {
-        let Some(book) = &policy.book else { return PolicyReview::default() };
+        let Some(book) = self.book_after(policy) else { return PolicyReview::default() };
         let mut caveats = book.caveats(&in_service(&self.nodes), founded);
         if !self.is_complete && book.policies.iter().any(|entry| entry.home.is_some()) {
             caveats.push(
@@ -85,7 +102,11 @@ impl ClusterView<'_> {
                     .to_owned(),
             );
         }
-        PolicyReview { homes: self.home_changes(&book.policies(founded.0)), caveats }
+
+        let policies = book.policies(founded.0);
+        let after = self.reassigned(&policies);
+        caveats.extend(self.directory.record().homes.caveats(&after, &policies));
+        PolicyReview { homes: self.home_changes(&after), caveats }
     }
 
     /// Refuses a task after which some shard could no longer meet the policy.
@@ -102,9 +123,21 @@ impl ClusterView<'_> {
             return Err(reason);
         }
 
-        let rest = in_service(self.nodes.iter().filter(|view| view.node != leaves && view.up));
+        let parts = self.parts_of(&in_service(self.nodes.iter().filter(|view| view.node != leaves && view.up)));
         for (shard, view) in &self.shards {
             let voters = view.voters.len();
+            let allowed = self.allowed(*shard);
+            let rest = &parts[&allowed];
+            if self.is_excluded(*shard, leaves) {
+                continue;
+            }
+            if allowed.is_restricted() && rest.nodes() < voters {
+                return Err(format!(
+                    "`only_in` keeps shard {shard} in {allowed}, and without {leaves} there would be too few nodes for its {voters} \
+                     voters: add a node there first"
+                ));
+            }
+
             let domain = match self.policies.of(*shard).survive {
                 Survive::Region if !rest.survives_region(voters) => "region",
                 Survive::Zone if !rest.survives_zone(voters) => "zone",
@@ -117,7 +150,7 @@ impl ClusterView<'_> {
         }
 
         // The policy may be so new that the shards do not have their voters yet.
-        let left = rest.nodes();
+        let left = parts[&Allowed::default()].nodes();
         match self.shards.keys().filter_map(|shard| self.policies.of(*shard).replicas).max() {
             Some(replicas) if replicas == left + 1 => Err(format!(
                 "the policy asks for {replicas} replicas of a shard, and without {leaves} there would be {left} nodes: add a node first"

@@ -158,10 +158,15 @@ impl Locality {
         let mut homes = Homes { distances: self.distances.clone(), busy, ..Homes::default() };
 
         // A lasting home counts before the directory lists it for the shard, so the replicas of a new child stay where they are.
-        let lasting = |shard: ShardId| self.policies.home_of(shard, &directory.record().homes);
+        let map = &directory.record().homes;
+        let lasting = |shard: ShardId| self.policies.home_of(shard, map);
         for &shard in shards.keys().chain(directory.homes().keys().filter(|shard| !shards.contains_key(shard))) {
             let home = match directory.homes().get(&shard) {
-                Some(home) if home.chosen == HomeSource::Operator => Some(home.region.as_str()),
+                Some(home)
+                    if home.chosen == HomeSource::Operator && self.policies.may_lead_from(shard, map, &home.region) =>
+                {
+                    Some(home.region.as_str())
+                }
                 listed => lasting(shard).or(listed.map(|home| home.region.as_str())),
             };
             let Some(home) = home else { continue };
@@ -172,13 +177,14 @@ impl Locality {
 
         for (&shard, view) in shards {
             let policy = self.policies.of(shard);
-            let holds_directory = view.buckets.0 == HOME;
+            let allowed = self.policies.allowed(shard, map);
+            homes.only_in.extend(allowed.0.map(|regions| (shard, regions.clone())));
+
+            // A voter that is being repaired must not change the decision.
+            let could_spread = || in_service(nodes).within(allowed).survives_region(view.voters.len() | 1);
             match policy.survive {
                 Survive::Region => _ = homes.spread.insert(shard),
-                // A voter that is being repaired must not change the decision.
-                Survive::Zone if holds_directory && in_service(nodes).survives_region(view.voters.len() | 1) => {
-                    homes.spread.insert(shard);
-                }
+                Survive::Zone if view.buckets.0 == HOME && could_spread() => _ = homes.spread.insert(shard),
                 Survive::Zone => _ = homes.zoned.insert(shard),
                 Survive::Node => {}
             }
@@ -205,6 +211,7 @@ impl Locality {
         let followed = self.leader_requests.iter().filter_map(|(shard, from)| {
             let view = cluster.shards.get(shard)?;
             let is_free = self.policies.of(*shard).home == HomePolicy::Players
+                && !cluster.allowed(*shard).is_restricted()
                 && homes.get(shard).is_none_or(|home| home.chosen != HomeSource::Operator)
                 && self.home_chosen_at.get(shard).is_none_or(|at| now.since(*at) >= MIN_HOME_TENURE)
                 && !cluster.moves.contains_key(shard)
@@ -229,19 +236,19 @@ impl Locality {
         if replicas <= view.voters.len() {
             return replicas;
         }
-        let others = cluster.nodes.iter().filter(|listed| !view.voters.contains(&listed.node));
-        let most = view.voters.len() + others.filter(|listed| listed.duty != Duty::Nothing).count();
+        let most = view.voters.len() + cluster.possible_voters(view).count();
         let odd = most - usize::from(most.is_multiple_of(2));
         // The second of two voters is the only other copy.
         replicas.min(if view.voters.len() == 2 { odd.max(2) } else { odd })
     }
 
     /// Gives shards as many voters as the policy says, one step at a time. Without a policy, a recovered cluster regains the number that it
-    /// was `founded` with.
+    /// was `founded` with. So does a restricted shard, whose excluded voters cannot be repaired.
     pub fn fit_voters(&self, cluster: &ClusterView<'_>, founded: usize) -> Vec<Action> {
         let was_recovered = cluster.directory.record().recoveries > 0;
         let fit = |view: &&ShardView| {
-            let regained = (was_recovered && view.voters.len() < founded).then_some(founded);
+            let regains = was_recovered || cluster.allowed(view.shard).is_restricted();
+            let regained = (regains && view.voters.len() < founded).then_some(founded);
             let replicas = self.policies.of(view.shard).replicas.or(regained);
             let replicas = replicas.filter(|_| !cluster.moves.contains_key(&view.shard))?;
             let next = match view.voters.len().cmp(&Self::voters_wanted(cluster, view, replicas)) {
@@ -313,23 +320,21 @@ impl Locality {
 
     /// Promotes or adds a standby where a voter suits best.
     fn next_voter(cluster: &ClusterView<'_>, view: &ShardView) -> Option<Change> {
-        let open =
-            |listed: &&NodeView| listed.up && listed.duty != Duty::Nothing && !view.voters.contains(&listed.node);
         let rank = |listed: &&NodeView| {
             let stands_by = view.standbys.contains(&listed.node);
             (cluster.crowding(view, listed), !stands_by, cluster.held(listed.node), listed.node)
         };
-        let best = cluster.nodes.iter().filter(open).min_by_key(rank)?.node;
+        let best = cluster.possible_voters(view).filter(|listed| listed.up).min_by_key(rank)?.node;
         Some(if view.standbys.contains(&best) { Change::Promote(best) } else { Change::Add(best) })
     }
 
-    /// The voter to remove: never the leader; preferably one that is down, then a drained one, then the worst placed.
+    /// The voter to remove: never the leader; preferably one that is down, then a drained or excluded one, then the worst placed.
     fn least_needed(cluster: &ClusterView<'_>, view: &ShardView) -> Option<NodeId> {
         let others = view.voters.iter().copied().filter(|voter| *voter != view.leader);
         others.max_by_key(|&voter| {
             let listed = cluster.node(voter);
             let duty = listed.filter(|listed| listed.up).map(|listed| listed.duty);
-            let is_gone = duty.is_none_or(|duty| duty == Duty::Nothing);
+            let is_gone = duty.is_none_or(|duty| duty == Duty::Nothing) || cluster.is_excluded(view.shard, voter);
             (duty.is_none(), is_gone, listed.map(|listed| cluster.crowding(view, listed)), voter)
         })
     }
@@ -338,6 +343,14 @@ impl Locality {
 impl ClusterView<'_> {
     pub(super) fn region(&self, node: NodeId) -> Option<&str> {
         self.node(node).map(|view| view.region.as_str())
+    }
+
+    /// The nodes that may become further voters of a shard, whether or not they are up.
+    fn possible_voters(&self, view: &ShardView) -> impl Iterator<Item = &NodeView> {
+        let allowed = self.allowed(view.shard);
+        let in_service =
+            self.nodes.iter().filter(move |listed| listed.duty != Duty::Nothing && allowed.contains(&listed.region));
+        in_service.filter(|listed| !view.voters.contains(&listed.node))
     }
 
     /// The voters of a shard, each with its region.
@@ -365,6 +378,7 @@ impl ClusterView<'_> {
         let Some(view) = self.node(node) else {
             return Err(format!("there is no node {node}: `icefarm admin nodes` lists them"));
         };
+        self.check_home(shard, &view.region)?;
         Ok((shard, view.region.clone(), HomeSource::Operator))
     }
 }

@@ -25,6 +25,7 @@
 //! | `move_budget` | how many replicas each node may send and receive at a time |
 //! | `locality` | where the players are: homes, voters and quorums by region |
 //! | `lasting_homes` | the homes that the policy assigns |
+//! | `residency` | the replicas, homes and policies that `only_in` excludes |
 //! | `remote_copies`, `standbys` | a shard's copy outside its home region; adding and removing those, and standbys for readers |
 //! | `auto_split`, `auto_merge`, `split_merge` | which shards to split, and which to merge; the steps of both |
 //! | `relocation` | the controller's own move away from a cut link |
@@ -48,6 +49,7 @@ mod relocation;
 mod remote_copies;
 mod reports;
 mod requests;
+mod residency;
 mod risks;
 mod split_merge;
 mod standbys;
@@ -55,7 +57,7 @@ mod status_report;
 
 pub use controls::ControlStatus;
 pub(crate) use requests::Reply;
-pub(crate) use status_report::{large_journals, standby_report, status_report};
+pub(crate) use status_report::{large_journals, standby_report, status_report, wallet_counts};
 
 use crate::clock::{Micros, Mono};
 use crate::cluster::Cluster;
@@ -160,6 +162,8 @@ pub(crate) struct Controller {
     lagging: BTreeMap<ShardId, Vec<NodeId>>,
     /// The entries of the large journals in those reports.
     journals: BTreeMap<ShardId, u64>,
+    /// The number of wallets in those reports.
+    wallets: BTreeMap<ShardId, u64>,
     locality: Locality,
     relocation: Relocation,
     needless: Needless,
@@ -213,6 +217,7 @@ impl Controller {
             handed_over: BTreeMap::new(),
             restart_renewed: None,
             journals: BTreeMap::new(),
+            wallets: BTreeMap::new(),
             hot_spots: Vec::new(),
             homes_at: Millis(0),
             reports: BTreeMap::new(),
@@ -324,6 +329,7 @@ impl Controller {
                     Some(entries) => self.journals.insert(view.shard, entries),
                     None => self.journals.remove(&view.shard),
                 };
+                self.wallets.insert(view.shard, report.wallets.remove(&view.shard).unwrap_or(0));
                 self.shards.insert(view.shard, (now, view));
             }
         }
@@ -459,6 +465,7 @@ impl Controller {
         self.shards.retain(|_, (at, _)| now.since(*at) <= REPORT_TTL);
         self.lagging.retain(|shard, _| self.shards.contains_key(shard));
         self.journals.retain(|shard, _| self.shards.contains_key(shard));
+        self.wallets.retain(|shard, _| self.shards.contains_key(shard));
         let up: BTreeSet<NodeId> = self.reports.keys().copied().filter(|node| !directory.was_removed(*node)).collect();
         self.silent_since.retain(|node, _| !up.contains(node) && directory.nodes().contains_key(node));
         for &node in directory.nodes().keys().filter(|node| !up.contains(node)) {
@@ -545,6 +552,8 @@ impl Controller {
             level: self.level,
             lagging: &self.lagging,
             journals: &self.journals,
+            wallets: &self.wallets,
+            policy: &self.policy,
             held: Self::directory_view(&self.shards).filter(|_| self.relocation.holds_shard(now)).map(|own| own.shard),
             replaces_silent: self.replace_after() < Micros::MAX,
             absent: self.silent_since.iter().filter(|(_, since)| is_absent(since)).map(|(node, _)| *node).collect(),

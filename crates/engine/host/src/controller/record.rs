@@ -35,15 +35,16 @@ pub(super) fn missing_orders(now: Mono, cluster: &Cluster, state: &State) -> Vec
 /// so the files of the majority count.
 pub(super) fn policy_in_force(now: Mono, cluster: &Cluster, state: &State) -> ClusterPolicy {
     let directory = state.directory();
-    let ClusterPolicy { book, replace_after_s, read_standbys } = directory.record().policy.clone();
-    if book.is_some() && replace_after_s.is_some() {
-        return ClusterPolicy { book, replace_after_s, read_standbys };
+    let recorded = directory.record().policy.clone();
+    if recorded.book.is_some() && recorded.replace_after_s.is_some() {
+        return recorded;
     }
     let most = cluster.policy_files().of_majority();
     let files =
         if state.level() >= FeatureLevel::THIRD { unanimous_files(now, cluster, directory).book } else { most.book };
     let files = files.filter(|book| book.since() <= state.level().max(FeatureLevel::THIRD));
-    ClusterPolicy { book: book.or(files), replace_after_s: replace_after_s.or(most.replace_after_s), read_standbys }
+    let replace_after_s = recorded.replace_after_s.or(most.replace_after_s);
+    ClusterPolicy { book: recorded.book.or(files), replace_after_s, ..recorded }
 }
 
 fn unanimous_files(now: Mono, cluster: &Cluster, directory: &Directory) -> ClusterPolicy {
@@ -55,7 +56,7 @@ fn unanimous_files(now: Mono, cluster: &Cluster, directory: &Directory) -> Clust
 /// The answer to [`wire::DirectoryAsk::Policy`].
 pub(super) fn policy_report(now: Mono, cluster: &Cluster, state: &State, unmet: Unmet) -> PolicyReport {
     let directory = state.directory();
-    let ClusterPolicy { book, replace_after_s, read_standbys } = policy_in_force(now, cluster, state);
+    let ClusterPolicy { book, replace_after_s, read_standbys, .. } = policy_in_force(now, cluster, state);
     let recorded = directory.record().policy.book.as_ref();
     let source = match book {
         None => PolicySource::Defaults,

@@ -1,13 +1,13 @@
 //! The remote copy: the standby, in another region, of a shard whose voters are all in one.
 //!
 //! Invariant: the controller removes a shard's last replica outside that region only after another has caught up, or when an operator
-//! removes its node while the node is down.
+//! removes its node while the node is down, or when residency excludes it and no other region may have a copy.
 
 use super::{Action, ClusterView};
 use paxos::NodeId;
 use placement::directory::Task;
 use placement::homes::is_much_nearer;
-use placement::planner::ShardView;
+use placement::planner::{NodeView, ShardView};
 use primitives::FeatureLevel;
 use std::collections::BTreeSet;
 use wire::peer::ShardChange;
@@ -29,8 +29,8 @@ impl ClusterView<'_> {
     pub(super) fn remote_copy(&self, view: &ShardView) -> Option<NodeId> {
         let home = self.gathered_in(view)?;
         let distance = |node| self.region(node).map(|region| self.homes.distances.between(home, region));
-        let staying =
-            self.standbys_outside(view, home).filter(|node| !self.must_be_empty(*node) && !self.is_lost(*node));
+        let must_go = |node| self.must_be_empty(node) || self.is_lost(node) || self.is_excluded(view.shard, node);
+        let staying = self.standbys_outside(view, home).filter(|node| !must_go(*node));
         staying.min_by_key(|node| (!self.is_up(*node), distance(*node), !self.is_marked(view, *node)))
     }
 
@@ -43,11 +43,14 @@ impl ClusterView<'_> {
         self.is_up(node) && self.lagging.get(&view.shard).is_none_or(|nodes| !nodes.contains(&node))
     }
 
-    /// Whether a gathered shard has no current copy in another region, although there is one.
+    /// Whether a gathered shard has no current copy in another region, although there is one that may have it.
     pub(super) fn lacks_remote_copy(&self, view: &ShardView) -> bool {
         self.gathered_in(view).is_some_and(|home| {
-            !self.standbys_outside(view, home).any(|node| self.is_current(view, node))
-                && self.nodes.iter().any(|node| node.region != home && !self.must_be_empty(node.node))
+            let allowed = self.allowed(view.shard);
+            let may_hold = |node: &NodeView| allowed.contains(&node.region) && !self.must_be_empty(node.node);
+            allowed.0.is_none_or(|regions| regions.iter().any(|region| region.as_str() != home))
+                && !self.standbys_outside(view, home).any(|node| self.is_current(view, node))
+                && self.nodes.iter().any(|node| node.region != home && may_hold(node))
         })
     }
 
@@ -55,7 +58,9 @@ impl ClusterView<'_> {
     pub(super) fn region_for_copy<'r>(&self, view: &ShardView, open: &BTreeSet<&'r str>) -> Option<&'r str> {
         let home = self.gathered_in(view)?;
         let distance = |region: &str| self.homes.distances.between(home, region);
-        let nearest = open.iter().copied().filter(|region| *region != home).min_by_key(|region| distance(region))?;
+        let allowed = self.allowed(view.shard);
+        let abroad = open.iter().copied().filter(|region| *region != home && allowed.contains(region));
+        let nearest = abroad.min_by_key(|region| distance(region))?;
 
         let is_far = |copy| self.region(copy).is_some_and(|region| is_much_nearer(distance(nearest), distance(region)));
         let needs_successor =
@@ -69,8 +74,17 @@ impl ClusterView<'_> {
         self.gathered_in(view).is_some_and(is_remote)
             && match self.remote_copy(view) {
                 Some(copy) if self.is_up(copy) => copy == node || !self.is_current(view, copy),
+                Some(_) | None if self.is_excluded(view.shard, node) => self.has_heir(view, node),
                 Some(_) | None => !self.is_given_up(node),
             }
+    }
+
+    /// Whether another node could take over the remote copy on `node`.
+    fn has_heir(&self, view: &ShardView, node: NodeId) -> bool {
+        let allowed = self.allowed(view.shard);
+        self.gathered_in(view).is_some_and(|home| {
+            self.open_nodes().any(|(other, region)| other != node && region != home && allowed.contains(region))
+        })
     }
 
     fn is_given_up(&self, node: NodeId) -> bool {
@@ -79,11 +93,10 @@ impl ClusterView<'_> {
 
     /// Why `node` cannot be emptied now: it has a last remote copy, and no node could take over.
     pub(super) fn irreplaceable_copy(&self, node: NodeId) -> Option<String> {
-        let has_heir = |home| self.open_nodes().any(|(other, region)| other != node && region != home);
         let mut last_copies = self.shards.values().filter(|view| self.awaits_successor(view, node));
-        let shard = last_copies.find(|view| !self.gathered_in(view).is_some_and(has_heir))?.shard;
+        let shard = last_copies.find(|view| !self.has_heir(view, node))?.shard;
         Some(format!(
-            "{node} has the last copy of shard {shard} outside its home: start or add a node in another region; to do without that \
+            "{node} has the last copy of shard {shard} outside its home: start or add a node in another region that may hold it; to do without that \
              copy, stop {node}, and then run `icefarm admin remove-node {node}`"
         ))
     }

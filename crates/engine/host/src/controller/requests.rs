@@ -58,6 +58,8 @@ impl Controller {
                 "collections, guards, calls, first orders and crops that need buildings"
             } else if matches!(ask, DirectoryAsk::Control(_)) {
                 "settings, pins, a pause of balancing and rolling restarts"
+            } else if ask.since() >= FeatureLevel::SEVENTH {
+                "only_in and reserve"
             } else {
                 "zones, shares, budgets and limits for splits"
             };

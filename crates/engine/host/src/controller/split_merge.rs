@@ -28,7 +28,7 @@ impl ClusterView<'_> {
             Task::Split { at, .. } if !job.paused => {
                 // The shard may have been split or merged since the job began.
                 let parent = self.shards.values().find(|view| view.buckets.0 < at && at <= view.buckets.1)?;
-                Some(change(parent, ShardChange::Split(at)))
+                self.excluded_member(parent).is_none().then(|| change(parent, ShardChange::Split(at)))
             }
             Task::Merge(child) => {
                 let child = self.shards.get(&child).filter(|child| child.frozen || !job.paused)?;
@@ -68,13 +68,14 @@ impl ClusterView<'_> {
     /// The next step in merging `child` into `parent`: it gets the same voters, and then freezes.
     fn next_to_merge(&self, parent: &ShardView, child: &ShardView) -> Option<ShardChange> {
         let lacks = parent.voters.iter().copied().find(|node| !child.voters.contains(node));
-        if lacks.is_some_and(|new| !self.is_up(new) || self.must_be_empty(new)) {
+        if lacks.is_some_and(|new| !self.is_up(new) || self.must_be_empty(new) || self.is_excluded(child.shard, new)) {
             // Wait until that voter is replaced or recovers.
             return None;
         }
         let surplus = child.voters.iter().copied().find(|node| !parent.voters.contains(node));
         let next = match (lacks, surplus) {
-            (None, None) => return (!child.frozen).then_some(ShardChange::Freeze),
+            (None, None) if child.frozen || self.excluded_member(parent).is_some() => return None,
+            (None, None) => return Some(ShardChange::Freeze),
             (Some(new), _) if !child.standbys.contains(&new) => Change::Add(new),
             (_, Some(old)) if old == child.leader && child.voters.len() > 1 => {
                 Change::Lead(self.successor(child, old)?)
@@ -98,11 +99,20 @@ impl ClusterView<'_> {
         both().find(|view| !has_caught_up(view)).map(|view| (view, copy))
     }
 
-    /// What `task` waits for, if it is a merge.
-    pub(super) fn merge_obstacle(&self, task: Task) -> Option<String> {
-        let Task::Merge(child) = task else { return None };
-        let child = self.shards.get(&child)?;
-        let (view, copy) = self.missing_copy(self.left_neighbour(child)?, child)?;
+    /// What `task` waits for, if it is a split or a merge.
+    pub(super) fn range_obstacle(&self, task: Task) -> Option<String> {
+        let (parent, child) = match task {
+            Task::Split { shard, .. } => (*self.shards.get(&shard)?, None),
+            Task::Merge(child) => (self.left_neighbour(self.shards.get(&child)?)?, self.shards.get(&child)),
+            Task::Drain(_) | Task::DrainLeaders(_) | Task::Remove(_) | Task::Replace(_) | Task::Rebalance => {
+                return None;
+            }
+        };
+        if let Some(node) = self.excluded_member(parent) {
+            return Some(format!("shard {} has yet to leave {node}, whose region `only_in` excludes", parent.shard));
+        }
+
+        let (view, copy) = self.missing_copy(parent, child?)?;
         Some(format!("the remote copy of shard {} on {copy} has yet to catch up", view.shard))
     }
 
@@ -121,16 +131,16 @@ impl ClusterView<'_> {
         merging
     }
 
-    /// Whether a move must wait for a merge. The replicas of both shards stay in place, unless their node is lost or drained; then the
-    /// merge waits instead, provided that the child has not frozen.
+    /// Whether a move must wait for a merge. The replicas of both shards stay in place, unless their node is lost, drained or
+    /// excluded; then the merge waits instead, provided that the child has not frozen with that voter.
     pub(super) fn is_blocked_by_merge(&self, next: &Move) -> bool {
-        let must_go = matches!(next.reason, Reason::Lost | Reason::Drained);
+        let must_go = matches!(next.reason, Reason::Lost | Reason::Drained | Reason::Residency);
         self.directory.jobs_under_way().any(|(_, job)| {
             let Task::Merge(child) = job.task else { return false };
             let ends = self.shards.get(&child);
             let parent = ends.and_then(|child| self.left_neighbour(child));
             let concerns = child == next.shard || parent.is_some_and(|parent| parent.shard == next.shard);
-            concerns && (!must_go || ends.is_none_or(|child| child.frozen))
+            concerns && (!must_go || ends.is_none_or(|child| child.frozen && child.voters.contains(&next.from)))
         })
     }
 }

@@ -145,7 +145,8 @@ impl ClusterView<'_> {
 
             let for_readers: Vec<NodeId> = self.read_standbys(view).collect();
             gaps.surplus.extend(for_readers.iter().map(|node| (view.shard, *node)));
-            for (region, weight) in self.readers.of(view.shard) {
+            let allowed = self.allowed(view.shard);
+            for (region, weight) in self.readers.of(view.shard).filter(|(region, _)| allowed.contains(region)) {
                 let there =
                     || view.voters.iter().chain(&view.standbys).filter(|node| self.region(**node) == Some(region));
                 let standby = there().copied().find(|node| !self.must_be_empty(*node));

@@ -73,6 +73,12 @@ pub(crate) fn large_journals(replicas: &Replicas, leadership: &Leadership) -> BT
     journals.filter(|(_, entries)| *entries > JOURNAL_LIMIT / 16).collect()
 }
 
+/// The number of wallets in each shard that this node leads and that has any.
+pub(crate) fn wallet_counts(replicas: &Replicas, leadership: &Leadership) -> BTreeMap<ShardId, u64> {
+    let count = |(shard, replica): (ShardId, &Replica)| Some((shard, replica.state().game()?.wallets()));
+    replicas.among(leadership.leads()).filter_map(count).filter(|(_, wallets)| *wallets > 0).collect()
+}
+
 /// `None` if there is nothing to report.
 pub(crate) fn standby_report(now: Mono, cluster: &Cluster, replicas: &Replicas) -> Option<StandbyReport> {
     let mut report = StandbyReport::default();

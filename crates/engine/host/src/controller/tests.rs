@@ -4,6 +4,7 @@ mod auto_split;
 mod controls;
 mod rehearsals;
 mod remote_copies;
+mod residency;
 mod split_merge;
 mod zones;
 
@@ -49,9 +50,9 @@ fn controller(policy: Option<PolicyEntry>) -> Controller {
     let policies = policy.into_iter().map(|policy| PolicyEntry { shards: Some((1, 1)), ..policy }).collect();
     let mut controller = Controller::new(N1, (1, 3));
     controller.set_policy(ClusterPolicy {
-        book: Some(PolicyBook { reads: Vec::new(), policies }),
+        book: Some(PolicyBook { policies, ..PolicyBook::default() }),
         replace_after_s: Some(60),
-        read_standbys: None,
+        ..ClusterPolicy::default()
     });
     controller
 }
@@ -150,6 +151,7 @@ impl World {
                     round_trips: self.round_trips(node),
                     demand: self.demand(node),
                     ages: Vec::new(),
+                    wallets: BTreeMap::new(),
                 };
                 self.controller.handle_report(self.now, node, report);
             }

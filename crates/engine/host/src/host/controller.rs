@@ -2,9 +2,10 @@
 
 use super::Host;
 use crate::clock::{Mono, Now};
-use crate::controller::{Action, large_journals, led_directory, standby_report, status_report};
+use crate::controller::{Action, large_journals, led_directory, standby_report, status_report, wallet_counts};
 use paxos::NodeId;
 use primitives::FeatureLevel;
+use std::collections::BTreeMap;
 use wire::peer::{BalancingReport, PeerMessage, StatusReport};
 use wire::splits::ProfileMessage;
 use wire::{DiskState, Roster};
@@ -57,7 +58,9 @@ impl Host {
         let knows_standbys = reads.min(self.cluster.upgrade().own_reads()) >= FeatureLevel::FIFTH;
         let standbys = knows_standbys.then(|| standby_report(now, &self.cluster, &self.replicas)).flatten();
         let cheers = u32::try_from(self.cheers.held()).ok().filter(|held| *held > 0);
+        let has_wallets = self.cluster_level() >= FeatureLevel::SEVENTH;
         StatusReport {
+            wallets: if has_wallets { wallet_counts(&self.replicas, &self.leadership) } else { BTreeMap::new() },
             by_hand,
             demand,
             cheers,

@@ -15,7 +15,7 @@
 //! | `controller` | status polls, and the controller's actions |
 //! | `roster_check` | the controller's confirmation of the stored settings, after a start |
 //! | `memory` | the pressure on the memory, and its account |
-//! | `timer_faults` | the timers that are overdue or held |
+//! | `faults` | the timers that are overdue or held; the replicas that residency excludes here |
 //! | `status` | readiness and metrics, for the driver |
 
 mod backup;
@@ -23,6 +23,7 @@ mod cheers;
 mod completions;
 mod controller;
 mod cross_shard;
+mod faults;
 mod forwarding;
 mod invariants;
 mod memory;
@@ -31,7 +32,6 @@ mod requests;
 mod roster_check;
 mod status;
 mod ticks;
-mod timer_faults;
 mod turn;
 
 pub use status::{NodeStatus, PeerStatus, ReplicaStatus};

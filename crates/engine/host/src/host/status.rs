@@ -37,7 +37,7 @@ pub struct NodeStatus {
     /// How many shards of the world cannot commit a write now.
     pub unserved: usize,
     /// How many shards do not meet the policy, in the order of [`wire::Unmet::by_requirement`]. Only the controller counts them.
-    pub unmet: [usize; 3],
+    pub unmet: [usize; 4],
     /// Whether this node differs from the majority in the policies of `world.toml`, and in `replace_after_s` of `live.toml`.
     pub files_differ: [bool; 2],
     /// How many of the replicas have a member that is unreachable, or whose votes do not count.
@@ -486,7 +486,7 @@ impl Host {
             remote_lag: self
                 .replicas
                 .among(self.leadership.leads())
-                .map(|(_, replica)| self.cluster.remote_lag(replica.paxos()))
+                .map(|(shard, replica)| self.cluster.remote_lag(shard, replica.paxos()))
                 .sum(),
             held_cheers: self.held_cheers(),
             streams: self.clients.streams().status(),

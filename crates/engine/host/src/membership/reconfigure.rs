@@ -1,7 +1,8 @@
 //! Passes a change of members or leader to a shard's replica, with what the cluster knows of the nodes concerned.
 
 use super::{Context, Membership};
-use crate::clock::Now;
+use crate::clock::{Mono, Now};
+use crate::cluster::Cluster;
 use paxos::Configuration;
 use placement::ShardId;
 use shard::{Origin, Replica};
@@ -26,14 +27,8 @@ impl Membership {
         cx: &mut Context<'_>,
     ) {
         let (cluster, Some(paxos)) = (cx.cluster, cx.replicas.get(shard).map(Replica::paxos)) else { return };
-        // After a handover to a node that loses the election, the shard would have no leader until a time-out.
-        if let ShardChange::Members(Change::Lead(to)) = change
-            && to != cluster.me()
-            && cluster.is_reachable(now.mono, to)
-            && !cluster.detector().can_win(now.mono, to, paxos.quorum())
-        {
+        if let Some(reason) = objection(cluster, now.mono, shard, paxos.configuration(), &change) {
             if let Some(origin) = origin {
-                let reason = format!("{to} does not hear enough of the others to be elected");
                 cx.clients.answer(origin, AnswerBody::Refused(Refusal::CannotChange { reason }));
             }
             return;
@@ -59,6 +54,37 @@ impl Membership {
         {
             self.manual.note(now.wall, shard, cluster.upgrade().cluster());
         }
+    }
+}
+
+/// Why `change` must not be made, for reasons that the replica does not know. Only an addition and a split create replicas, so this is
+/// where residency is enforced, whoever asks.
+fn objection(
+    cluster: &Cluster,
+    now: Mono,
+    shard: ShardId,
+    configuration: &Configuration,
+    change: &ShardChange,
+) -> Option<String> {
+    let excluded = |node| {
+        let allowed = cluster.roster().record.allowed(shard);
+        (!cluster.may_hold(node, shard))
+            .then(|| format!("`only_in` keeps shard {shard} in {allowed}, and {node} is not there"))
+    };
+    match *change {
+        // After a handover to a node that loses the election, the shard would have no leader until a time-out.
+        ShardChange::Members(Change::Lead(to)) => {
+            let would_lose = to != cluster.me()
+                && cluster.is_reachable(now, to)
+                && !cluster.detector().can_win(now, to, &configuration.quorum);
+            would_lose.then(|| format!("{to} does not hear enough of the others to be elected"))
+        }
+        ShardChange::Members(Change::Add(node)) => excluded(node),
+        ShardChange::Split(_) => configuration.members().find_map(excluded),
+        ShardChange::Members(Change::Promote(_) | Change::Remove(_) | Change::Replace { .. })
+        | ShardChange::Demote { .. }
+        | ShardChange::Quorum(_)
+        | ShardChange::Freeze => None,
     }
 }
 

@@ -125,6 +125,8 @@ pub enum Reason {
     Crowded,
     /// The shard's voters should be in different zones, and on different machines.
     Zones,
+    /// The policy does not allow the shard in that region.
+    Residency,
 }
 
 impl Reason {
@@ -135,7 +137,14 @@ impl Reason {
                 FeatureLevel::SECOND
             }
             Self::Zones => FeatureLevel::FOURTH,
+            Self::Residency => FeatureLevel::SEVENTH,
         }
+    }
+
+    /// The nearest reason that a reader of this feature level knows.
+    #[must_use]
+    pub fn for_level(self, level: FeatureLevel) -> Self {
+        if self.since() <= level { self } else { Self::Home }
     }
 }
 
@@ -149,6 +158,7 @@ impl fmt::Display for Reason {
             Self::Home => "the shard's leader should be in that region",
             Self::Crowded => "too many of its replicas were in one region",
             Self::Zones => "its voters should be in different zones, and on different machines",
+            Self::Residency => "`only_in` does not allow the shard in that node's region",
         })
     }
 }

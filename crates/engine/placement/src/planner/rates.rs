@@ -101,7 +101,8 @@ impl Planner<'_> {
     fn move_to_idle_node(&mut self, rows: &[usize]) {
         let mut best: Option<(Relief, usize)> = None;
         for to in self.eligible.iter().flatten().map(|(_, at)| *at) {
-            for &row in rows.iter().filter(|row| !self.rows[**row].voters.contains(&to)) {
+            let may_move = |row: &ShardState<'_>| !row.voters.contains(&to) && self.may_reside(row, to);
+            for &row in rows.iter().filter(|row| may_move(&self.rows[**row])) {
                 if let Some(relief) = self.relief(row, to).filter(|it| best.is_none_or(|(best, _)| *it < best))
                     && self.has_room_for_rate(&self.rows[row], to, TRIGGER_PERCENT)
                     && let Some(leaving) = self.voter_to_replace(&self.rows[row], to)

@@ -15,7 +15,8 @@ impl Planner<'_> {
     /// The node of the shard's only voter at home. The leader stays with that voter, so no handover can relieve the node.
     fn sole_home_voter(&self, row: &ShardState<'_>) -> Option<usize> {
         let home = *row.homes.first()?;
-        let mut at_home = row.voters.iter().copied().filter(|at| self.states[*at].region == home);
+        let is_at_home = |at: &usize| self.states[*at].region == home && self.may_reside(row, *at);
+        let mut at_home = row.voters.iter().copied().filter(is_at_home);
         at_home.next().filter(|_| at_home.next().is_none())
     }
 
@@ -25,25 +26,20 @@ impl Planner<'_> {
         self.target_in(row, from, |_| true)
     }
 
-    /// The same, in the regions that are `allowed`.
+    /// The same, in the regions for which `is_wanted` holds.
     pub(super) fn target_in(
         &self,
         row: &ShardState<'_>,
         from: usize,
-        allowed: impl Fn(usize) -> bool,
+        is_wanted: impl Fn(usize) -> bool,
     ) -> Option<usize> {
         let crowding = |at: &usize| self.crowding(row, *at, from);
-        let best_of = |region: &BTreeSet<(u64, usize)>| {
-            let free = || region.iter().map(|(_, at)| *at).filter(|at| !row.voters.contains(at));
+        let best_of = |region: usize| {
+            let free = || self.receivers(row, region).filter(|at| !row.voters.contains(at));
             free().find(|at| crowding(at) == Crowding::default()).or_else(|| free().min_by_key(crowding))
         };
 
-        let candidates = self
-            .eligible
-            .iter()
-            .enumerate()
-            .filter(|(region, _)| allowed(*region))
-            .filter_map(|(_, nodes)| best_of(nodes));
+        let candidates = (0..self.eligible.len()).filter(|region| is_wanted(*region)).filter_map(best_of);
         match row.gathers_in {
             Some(home) => {
                 candidates.min_by_key(|&at| (self.misfit(row, at, from), self.rtt[home][self.states[at].region]))
@@ -60,6 +56,7 @@ impl Planner<'_> {
     }
 
     pub(super) fn plan_move(&mut self, row: usize, from: usize, to: usize, reason: Reason) {
+        debug_assert!(self.may_reside(&self.rows[row], to), "a replica moves only to an allowed region");
         let (weight, shard) = (self.rows[row].weight, self.rows[row].view.shard);
         for (at, arrives) in [(from, false), (to, true)] {
             let state = &mut self.states[at];
@@ -117,6 +114,25 @@ impl Planner<'_> {
         }
     }
 
+    /// Moves voters out of the regions that residency excludes. Not even a pin or a pause suspends this.
+    pub(super) fn enforce_residency(&mut self, most: usize) {
+        for row in 0..self.rows.len() {
+            if self.moves.len() >= most {
+                return;
+            }
+            let shard = &self.rows[row];
+            // A voter that is down goes first, and the leader last.
+            let outside = shard.voters.iter().copied().filter(|at| !self.may_reside(shard, *at));
+            if !shard.busy
+                && !shard.moves
+                && let Some(from) = outside.min_by_key(|at| (self.nodes[*at].up, *at == shard.leader))
+                && let Some(to) = self.target(shard, from)
+            {
+                self.relocate(row, from, to, Reason::Residency);
+            }
+        }
+    }
+
     /// Replaces each shard's furthest replica by one nearer to its home, if that makes writes much faster.
     pub(super) fn cluster_near_home(&mut self, most: usize) {
         for row in 0..self.rows.len() {
@@ -131,10 +147,9 @@ impl Planner<'_> {
                 ways.get(shard.view.waits_for() - 1).copied().unwrap_or(0)
             };
             let is_new = |region: &usize| self.voters_in(shard, *region, usize::MAX) == 0;
-            let near = (0..self.eligible.len()).filter(is_new).filter_map(|region| {
-                let (_, at) = self.eligible[region].first()?;
-                Some((self.rtt[home][region], *at))
-            });
+            let near = (0..self.eligible.len())
+                .filter(is_new)
+                .filter_map(|region| Some((self.rtt[home][region], self.receivers(shard, region).next()?)));
             let from = shard.voters.iter().copied().max_by_key(|at| (distance(*at), *at));
             let (Some((_, to)), Some(from)) = (near.min(), from) else { continue };
             let now = decides(shard.voters.iter().map(|at| distance(*at)).collect());
@@ -184,7 +199,7 @@ impl Planner<'_> {
             };
             // Prefer a standby, which already has the data.
             let is_standby = |at: &usize| shard.view.standbys.contains(&self.nodes[*at].node);
-            let eligible = || self.eligible[home].iter().map(|(_, at)| *at);
+            let eligible = || self.receivers(shard, home);
             let to = eligible().find(is_standby).or_else(|| eligible().next());
             let from = shard.voters.iter().copied().max_by_key(|at| (self.distance_from_home(shard, *at), *at));
             if let (Some(from), Some(to)) = (from, to) {

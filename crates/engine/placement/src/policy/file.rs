@@ -4,17 +4,20 @@ use super::{HomePolicy, MAX_REPLICAS, PolicyBook, PolicyEntry, ReadEntry, Shares
 use crate::cluster_record::ClusterPolicy;
 use crate::quorum_policy::QuorumPolicy;
 use crate::region::{BadRegionName, MAX_REGIONS, RegionName};
+use crate::residency::Residency;
 use crate::sla::Sla;
 use crate::splits::{Load, SplitLimits};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::str::FromStr;
 use toml::Spanned;
 
 /// What a file calls [`HomePolicy::Players`].
 const FOLLOW: &str = "follow-players";
+/// What a file writes in `only_in` to lift the restriction of one home.
+const ANYWHERE: &str = "anywhere";
 /// The highest `replace_after_s`, as in `live.toml`.
 const MAX_REPLACE_AFTER_S: u64 = u32::MAX as u64;
 
@@ -45,11 +48,15 @@ struct WorldFile {
 struct PolicyFile {
     replace_after_s: Option<Spanned<u64>>,
     read_standbys: Option<u32>,
+    /// It concerns all shards, so it may also stand before the entries.
+    only_in: Option<RawResidency>,
     #[serde(default)]
     reads: Vec<Spanned<RawRead>>,
     #[serde(default)]
     policies: Vec<Spanned<RawPolicy>>,
 }
+
+type RawResidency = BTreeMap<Spanned<String>, toml::Value>;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -65,6 +72,8 @@ struct RawPolicy {
     shards: Option<Spanned<(u32, u32)>>,
     home: Option<Spanned<String>>,
     homes: Option<BTreeMap<Spanned<String>, u32>>,
+    reserve: Option<Spanned<u32>>,
+    only_in: Option<RawResidency>,
     failover: Option<Vec<Spanned<String>>>,
     survive: Option<Survive>,
     replicas: Option<Spanned<usize>>,
@@ -78,7 +87,7 @@ impl PolicyBook {
     pub fn parse(name: &str, text: &str, shards: u32) -> Result<Self, PolicyError> {
         let source = Source { name, text, shards };
         let WorldFile { reads, policies } = source.parse()?;
-        source.book(&reads, &policies)
+        source.book(&reads, &policies, None)
     }
 }
 
@@ -86,14 +95,15 @@ impl ClusterPolicy {
     /// Reads a file that has only a policy, in the form that [`fmt::Display`] writes.
     pub fn parse(name: &str, text: &str, shards: u32) -> Result<Self, PolicyError> {
         let source = Source { name, text, shards };
-        let PolicyFile { replace_after_s, read_standbys, reads, policies } = source.parse()?;
+        let PolicyFile { replace_after_s, read_standbys, only_in, reads, policies } = source.parse()?;
         if let Some(seconds) = replace_after_s.as_ref().filter(|seconds| *seconds.get_ref() > MAX_REPLACE_AFTER_S) {
             let problem =
                 format!("replace_after_s = {}: write 1 to {MAX_REPLACE_AFTER_S}, or 0 for never", seconds.get_ref());
             return Err(source.error(seconds.span().start, problem));
         }
-        let book = source.book(&reads, &policies)?;
-        Ok(Self { book: Some(book), replace_after_s: replace_after_s.map(Spanned::into_inner), read_standbys })
+        let book = source.book(&reads, &policies, only_in.as_ref())?;
+        let replace_after_s = replace_after_s.map(Spanned::into_inner);
+        Ok(Self { book: Some(book), replace_after_s, read_standbys, resets_read_standbys: false })
     }
 }
 
@@ -109,11 +119,51 @@ impl Source<'_> {
             .map_err(|error| self.error(error.span().unwrap_or_default().start, error.message().trim().to_owned()))
     }
 
-    fn book(&self, reads: &[Spanned<RawRead>], policies: &[Spanned<RawPolicy>]) -> Result<PolicyBook, PolicyError> {
+    fn book(
+        &self,
+        reads: &[Spanned<RawRead>],
+        policies: &[Spanned<RawPolicy>],
+        only_in: Option<&RawResidency>,
+    ) -> Result<PolicyBook, PolicyError> {
+        let mut tables = Vec::from_iter(only_in);
+        for raw in policies {
+            if let RawPolicy { shards: Some(shards), only_in: Some(_), .. } = raw.get_ref() {
+                let problem = "only_in concerns all shards of a home: put it into an entry without `shards`";
+                return Err(self.error(shards.span().start, problem.to_owned()));
+            }
+            tables.extend(&raw.get_ref().only_in);
+        }
+
+        let reads = reads.iter().map(|raw| self.read(raw)).collect::<Result<_, _>>()?;
+        let mut entries = Vec::new();
+        for raw in policies {
+            let entry = self.policy(raw)?;
+            // A table with nothing but `only_in` is no entry, so a book reads back as it was written.
+            if raw.get_ref().only_in.is_none() || entry != PolicyEntry::default() {
+                entries.push(entry);
+            }
+        }
         Ok(PolicyBook {
-            reads: reads.iter().map(|raw| self.read(raw)).collect::<Result<_, _>>()?,
-            policies: policies.iter().map(|raw| self.policy(raw)).collect::<Result<_, _>>()?,
+            reads,
+            policies: entries,
+            only_in: (!tables.is_empty()).then(|| self.residency(&tables)).transpose()?,
         })
+    }
+
+    fn residency(&self, tables: &[&RawResidency]) -> Result<Residency, PolicyError> {
+        let mut homes = BTreeMap::new();
+        for (key, value) in tables.iter().copied().flatten() {
+            let home = self.region(key, "")?;
+            let invalid = |problem: String| self.error(key.span().start, format!("only_in.{home}: {problem}"));
+            let regions = allowed_regions(&home, value).map_err(invalid)?;
+            if homes.insert(home.clone(), regions).is_some() {
+                return Err(invalid("the file names this home twice".to_owned()));
+            }
+            if homes.len() > MAX_REGIONS {
+                return Err(invalid(format!("at most {MAX_REGIONS} homes can be restricted")));
+            }
+        }
+        Ok(Residency(homes))
     }
 
     fn read(&self, raw: &Spanned<RawRead>) -> Result<ReadEntry, PolicyError> {
@@ -134,6 +184,8 @@ impl Source<'_> {
             shards,
             home,
             homes,
+            reserve,
+            only_in: _,
             failover,
             survive,
             replicas,
@@ -143,6 +195,10 @@ impl Source<'_> {
         } = raw.get_ref();
         if let (Some(home), Some(_)) = (home, homes) {
             return Err(self.error(home.span().start, "write either `home` or `homes`".to_owned()));
+        }
+        if let (Some(reserve), None) = (reserve, homes) {
+            let problem = "reserve is a share beside those of `homes`: write both in one entry";
+            return Err(self.error(reserve.span().start, problem.to_owned()));
         }
 
         let home = home.as_ref().map(|home| match home.get_ref().as_str() {
@@ -169,6 +225,7 @@ impl Source<'_> {
             replicas: replicas.as_ref().map(|count| *count.get_ref()),
             quorum: quorum.as_ref().map(|quorum| *quorum.get_ref()),
             split: SplitLimits { fields: *split_above_fields, per_s: *split_above_per_s },
+            reserve: reserve.as_ref().map_or(0, |share| *share.get_ref()),
         })
     }
 
@@ -207,6 +264,20 @@ impl Source<'_> {
     }
 }
 
+/// The regions that `value` allows to `home`; none if it lifts the restriction. An error says what to write instead.
+fn allowed_regions(home: &RegionName, value: &toml::Value) -> Result<BTreeSet<RegionName>, String> {
+    if value.as_str() == Some(ANYWHERE) {
+        return Ok(BTreeSet::new());
+    }
+
+    let expected =
+        || format!("write up to {MAX_REGIONS} regions that include the home, as in [\"{home}\"], or \"{ANYWHERE}\"");
+    let region =
+        |name: &toml::Value| RegionName::new(name.as_str().ok_or_else(expected)?).map_err(|error| error.to_string());
+    let regions: BTreeSet<_> = value.as_array().ok_or_else(expected)?.iter().map(region).collect::<Result<_, _>>()?;
+    if regions.contains(home) && regions.len() <= MAX_REGIONS { Ok(regions) } else { Err(expected()) }
+}
+
 /// The policy as a file that [`ClusterPolicy::parse`] reads.
 impl fmt::Display for ClusterPolicy {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -228,11 +299,16 @@ impl fmt::Display for PolicyBook {
             let (level, sla) = (Some(format!("\"{level}\"")), sla.as_ref().map(|sla| format!("\"{sla}\"")));
             table(f, "reads", &[("shards", range(*shards)), ("level", level), ("sla", sla)])?;
         }
-        for PolicyEntry { shards, home, failover, survive, replicas, quorum, split } in &self.policies {
+
+        // A world file has no key of this crate outside the entries, so the first entry for all shards carries `only_in`.
+        let mut only_in = self.only_in.as_ref().map(residency_value);
+        for PolicyEntry { shards, home, failover, survive, replicas, quorum, split, reserve } in &self.policies {
             let keys = [
                 ("shards", range(*shards)),
                 (if let Some(HomePolicy::Shares(_)) = home { "homes" } else { "home" }, home.as_ref().map(home_value)),
-                ("failover", failover.as_deref().map(failover_value)),
+                ("reserve", (*reserve > 0).then(|| reserve.to_string())),
+                ("only_in", only_in.take_if(|_| shards.is_none())),
+                ("failover", failover.as_deref().map(regions_value)),
                 ("survive", survive.map(survive_value)),
                 ("replicas", replicas.map(|count| count.to_string())),
                 ("quorum", quorum.map(quorum_value)),
@@ -241,7 +317,7 @@ impl fmt::Display for PolicyBook {
             ];
             table(f, "policies", &keys)?;
         }
-        Ok(())
+        only_in.map_or(Ok(()), |only_in| table(f, "policies", &[("only_in", Some(only_in))]))
     }
 }
 
@@ -262,8 +338,20 @@ pub(super) fn home_value(home: &HomePolicy) -> String {
     }
 }
 
-pub(super) fn failover_value(regions: &[RegionName]) -> String {
-    let names: Vec<String> = regions.iter().map(|region| format!("\"{region}\"")).collect();
+fn residency_value(Residency(homes): &Residency) -> String {
+    let restriction = |(home, regions): (&RegionName, &BTreeSet<RegionName>)| {
+        if regions.is_empty() {
+            format!("{home} = \"{ANYWHERE}\"")
+        } else {
+            format!("{home} = {}", regions_value(regions))
+        }
+    };
+    let homes: Vec<String> = homes.iter().map(restriction).collect();
+    if homes.is_empty() { "{}".to_owned() } else { format!("{{ {} }}", homes.join(", ")) }
+}
+
+pub(super) fn regions_value<'a>(regions: impl IntoIterator<Item = &'a RegionName>) -> String {
+    let names: Vec<String> = regions.into_iter().map(|region| format!("\"{region}\"")).collect();
     format!("[{}]", names.join(", "))
 }
 

@@ -154,3 +154,36 @@ fn split_limits_are_off_unless_named_and_zero_lifts_one() {
     assert_eq!(PolicyBook::parse("shown", &book.to_string(), 4).as_ref(), Ok(&book));
     assert_eq!(PolicyBook::default().differences(&book, 4)[1].what, "split_above_per_s of shards 2 to 3");
 }
+
+#[test]
+fn only_in_and_reserve_read_back_as_they_were_written_wherever_the_file_has_them() {
+    for text in [
+        "only_in = {}",
+        "only_in = { IR = ['IR', 'FR'], TO = 'anywhere' }\n[[policies]]\nshards = [1, 2]\nhome = 'IR'",
+        "[[policies]]\nhomes = { IR = 1, TO = 1 }\nreserve = 2\nonly_in.IR = ['IR']\n[[policies]]\nonly_in.TO = ['TO']",
+        "[only_in]\nIR = ['IR']",
+    ] {
+        let written = ClusterPolicy::parse("policy", text, 4).unwrap().book.unwrap();
+        assert_eq!(written.since(), FeatureLevel::SEVENTH);
+        assert_eq!(book(&written.to_string()), Ok(written), "{text}");
+    }
+}
+
+#[test]
+fn a_malformed_only_in_or_reserve_is_refused_with_its_line() {
+    for (keys, says) in [
+        ("only_in.IR = []", "map.toml:2: only_in.IR: write up to 64 regions that include the home"),
+        ("only_in.IR = ['FR']", "map.toml:2: only_in.IR: write up to 64 regions that include the home"),
+        ("only_in.IR = 'IR'", "map.toml:2: only_in.IR: write up to 64 regions that include the home"),
+        ("only_in.IR = ['IR', 'New York']", "map.toml:2: only_in.IR: 'New York' is not a region's name"),
+        (
+            "only_in.IR = ['IR']\n[[policies]]\nonly_in.IR = 'anywhere'",
+            "map.toml:4: only_in.IR: the file names this home twice",
+        ),
+        ("shards = [1, 2]\nonly_in.IR = ['IR']", "map.toml:2: only_in concerns all shards of a home"),
+        ("reserve = 1", "map.toml:2: reserve is a share beside those of `homes`"),
+    ] {
+        let refused = book(&format!("[[policies]]\n{keys}")).unwrap_err();
+        assert!(refused.starts_with(says), "{refused}");
+    }
+}

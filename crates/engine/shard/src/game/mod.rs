@@ -147,6 +147,11 @@ impl Game {
         self.0.parts().ownership.owned()
     }
 
+    /// The number of wallets.
+    pub fn wallets(&self) -> u64 {
+        self.0.parts().ledger.wallets().len() as u64
+    }
+
     /// The chunks with owned fields, and how many each has.
     pub(crate) fn owned_by_chunk(&self) -> impl Iterator<Item = (ChunkId, u16)> {
         self.0.parts().ownership.by_chunk()

@@ -3,8 +3,9 @@
 use crate::history::{HistoryAnswer, HistoryFailure, HistoryQuery, HistoryReply};
 use crate::records::RecordReply;
 use crate::splits::SplitState;
-use crate::{Answer, AnswerBody, CheerCounts, DirectoryAnswer, DiskState, PlacementReport, Refusal, Reply};
-use placement::directory::{Move, Reason};
+use crate::{Answer, AnswerBody, CheerCounts, DirectoryAnswer, DiskState, Refusal, Reply};
+use placement::PolicyBook;
+use placement::directory::Move;
 use placement::splits::Load;
 use world::{EventKind, FeatureLevel, Outcome, Rejection};
 
@@ -78,6 +79,10 @@ impl Answer {
                 }
                 AnswerBody::Vitals(vitals)
             }
+            AnswerBody::Homes(mut homes) => {
+                homes.map = homes.map.below_seventh_level();
+                AnswerBody::Homes(homes)
+            }
             AnswerBody::Directory(mut answer) => {
                 adapt_directory(&mut answer, level);
                 AnswerBody::Directory(answer)
@@ -94,36 +99,41 @@ impl Answer {
     }
 }
 
-/// A policy with zones or shares stays unreadable: applying a simplified copy again would move every shard.
+/// A policy with zones, shares or a reserve stays unreadable: applying a simplified copy again would move shards. One that omits `only_in`
+/// leaves it in force.
 fn adapt_directory(answer: &mut DirectoryAnswer, level: FeatureLevel) {
-    let rename = |next: &mut Move| {
-        if next.reason == Reason::Zones {
-            next.reason = Reason::Home;
-        }
-    };
+    let rename = |next: &mut Move| next.reason = next.reason.for_level(level);
     match answer {
-        DirectoryAnswer::Why(PlacementReport { layout: Some(layout), .. }) if level >= FeatureLevel::FOURTH => {
-            layout.splits.past.retain(|past| past.decision.load != Load::Journal);
-            if matches!(layout.splits.state, SplitState::Waiting(Load::Journal, _)) {
-                layout.splits.state = SplitState::WithinLimits;
-            }
-        }
         DirectoryAnswer::Why(why) => {
-            why.layout = None;
             why.past.iter_mut().map(|past| &mut past.what).chain(&mut why.moving).for_each(rename);
+            why.layout.take_if(|_| level < FeatureLevel::FOURTH);
+            if let Some(layout) = why.layout.as_mut().filter(|_| level < FeatureLevel::SIXTH) {
+                layout.splits.past.retain(|past| past.decision.load != Load::Journal);
+                if matches!(layout.splits.state, SplitState::Waiting(Load::Journal, _)) {
+                    layout.splits.state = SplitState::WithinLimits;
+                }
+            }
         }
         DirectoryAnswer::Plan(plan) => plan.moves.iter_mut().for_each(rename),
         DirectoryAnswer::Regions(regions) => regions.iter_mut().for_each(|region| region.standbys = None),
-        DirectoryAnswer::Policy(report) => report.read_standbys = None,
+        DirectoryAnswer::Policy(report) => {
+            report.book.only_in = None;
+            report.unmet.residency.clear();
+            report.read_standbys.take_if(|_| level < FeatureLevel::FOURTH);
+        }
+        DirectoryAnswer::Review(review) => review.homes.iter_mut().for_each(|change| change.wallets = None),
         DirectoryAnswer::Snapshot(snapshot) => {
-            snapshot.directory.remove_controls();
+            snapshot.policy.book = snapshot.policy.book.as_ref().map(PolicyBook::below_seventh_level);
+            snapshot.directory.remove_seventh_level();
+            if level < FeatureLevel::SIXTH {
+                snapshot.directory.remove_controls();
+            }
             snapshot.directory.restrict_locations(level);
             snapshot.directory.restrict_rules(|rules| rules.for_level(level));
         }
         DirectoryAnswer::Jobs(_)
         | DirectoryAnswer::Done(_)
         | DirectoryAnswer::Rules { .. }
-        | DirectoryAnswer::Review(_)
         | DirectoryAnswer::Controls(_) => {}
     }
 }

@@ -276,6 +276,15 @@ impl Client {
         }
     }
 
+    /// The shard that has the wallet of `player`.
+    #[doc(hidden)]
+    pub async fn shard_of_wallet(&self, player: PlayerName) -> Result<ShardId, Error> {
+        match self.read(Read::Wallet(player), ReadOptions::strong()).await? {
+            Success::Wallet { receipt, .. } => Ok(receipt.shard),
+            _ => Err(mismatched_answer()),
+        }
+    }
+
     /// For a token that may not read profiles, or a node that has none. No other node forwards this read.
     async fn account_at_leader(&self, player: PlayerName) -> Result<Option<Account>, Error> {
         // The wallet is read with the usual routing and retries. The node that has answered knows the account too.

@@ -64,7 +64,9 @@ impl Client {
         Ok(LocalBuckets { filter: ranked.swap_remove(own.unwrap_or(0)), homes })
     }
 
-    pub(super) async fn homes(&self) -> Result<Arc<HomesReport>, Error> {
+    /// The lasting homes, as a node nearby has them.
+    #[doc(hidden)]
+    pub async fn homes(&self) -> Result<Arc<HomesReport>, Error> {
         let finder = self.site_finder();
         let mut cached = finder.homes.0.lock().await;
         if let Some((homes, _)) = cached.as_ref().filter(|(_, expires)| Instant::now() < *expires) {

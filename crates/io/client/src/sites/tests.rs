@@ -38,7 +38,7 @@ impl LandReader for Commons {
 /// Eight shards in two regions, seen from a third.
 fn homes() -> HomesReport {
     HomesReport {
-        map: HomeMap { regions: vec!["IR".into(), "VA".into()], assigned: [2, 1].repeat(4), pins: Vec::new() },
+        map: HomeMap { regions: vec!["IR".into(), "VA".into()], assigned: [2, 1].repeat(4), ..HomeMap::default() },
         region: "TO".into(),
         round_trips: [("TO".into(), 0), ("VA".into(), 200), ("IR".into(), 280)].into(),
     }

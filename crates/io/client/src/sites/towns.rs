@@ -1,7 +1,6 @@
 //! Towns: the chunks along a spiral that have the right home and enough land. The world's seed determines both.
 
 use super::plots::PlotRules;
-use placement::directory::HOME;
 use placement::{HomeMap, ShardId};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -18,7 +17,7 @@ const DENSE_SCAN: u64 = 256;
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum HomeFilter {
     Any,
-    /// Those with this lasting home, or with none, outside the directory's shard.
+    /// Those with this lasting home, or with none, outside the directory's shard and the reserve.
     Home(Option<String>),
 }
 
@@ -27,7 +26,7 @@ impl HomeFilter {
     /// distance. Those that are not reachable come last. There is at least one.
     pub fn ranked(homes: &HomesReport, region: Option<&str>) -> Vec<Self> {
         let founders =
-            (1..).map(ShardId).take(homes.map.assigned.len()).filter(|shard| *shard != homes.map.founder(HOME));
+            (1..).map(ShardId).take(homes.map.assigned.len()).filter(|shard| homes.map.takes_newcomers(*shard));
         let choices: BTreeSet<Option<&str>> = founders.map(|shard| homes.map.assigned_to(shard)).collect();
         if choices.is_empty() {
             return vec![Self::Any];
@@ -46,8 +45,7 @@ impl HomeFilter {
     pub fn admits(&self, map: &HomeMap, bucket: Bucket) -> bool {
         match self {
             Self::Any => true,
-            // The directory's shard has voters in several regions, whatever the policy.
-            Self::Home(home) => map.of(bucket) == home.as_deref() && map.founder(bucket) != map.founder(HOME),
+            Self::Home(home) => map.of(bucket) == home.as_deref() && map.takes_newcomers(map.founder(bucket)),
         }
     }
 }

@@ -19,6 +19,8 @@
 //! Format 4, from feature level 5 on, adds `machine n1 NAME`.
 //!
 //! Format 5, from feature level 6 on, adds `setting KEY VALUE`.
+//!
+//! Format 6, from feature level 7 on, adds `reserved` with the founding shards in reserve, and `only_in` and `reserve` in the policies.
 
 use super::text_file::TextFile;
 use placement::home_map::{HomeMap, Pin};
@@ -33,7 +35,8 @@ impl TextFile for Roster<()> {
             FeatureLevel::THIRD => 2,
             FeatureLevel::FOURTH => 3,
             FeatureLevel::FIFTH => 4,
-            _ => 5,
+            FeatureLevel::SIXTH => 5,
+            _ => 6,
         };
         let mut text = format!("icefarm roster {format}\nversion {}\n", self.version);
         for (node, Location { quic, http, region, zone, machine }) in &self.nodes {
@@ -82,7 +85,8 @@ impl TextFile for Roster<()> {
     }
 
     fn parse(text: &str) -> Option<Self> {
-        let text = text.strip_prefix("icefarm roster ")?.strip_prefix(['1', '2', '3', '4', '5'])?.strip_prefix('\n')?;
+        let text =
+            text.strip_prefix("icefarm roster ")?.strip_prefix(['1', '2', '3', '4', '5', '6'])?.strip_prefix('\n')?;
         let (text, policies) =
             text.split_once("\npolicies\n").map_or((text, None), |(text, policies)| (text, Some(policies)));
         let mut lines = text.lines();
@@ -101,13 +105,17 @@ fn one_line(name: &str) -> String {
     name.replace(char::is_control, " ")
 }
 
-fn render_homes(HomeMap { regions, assigned, pins }: &HomeMap, text: &mut String) {
+fn render_homes(HomeMap { regions, assigned, pins, reserved }: &HomeMap, text: &mut String) {
     for region in regions {
         let _ = writeln!(text, "home {region}");
     }
     if !assigned.is_empty() {
         let positions: Vec<String> = assigned.iter().map(ToString::to_string).collect();
         let _ = writeln!(text, "homes {}", positions.join(" "));
+    }
+    if !reserved.is_empty() {
+        let shards: Vec<String> = reserved.iter().map(ToString::to_string).collect();
+        let _ = writeln!(text, "reserved {}", shards.join(" "));
     }
     for Pin { buckets: (first, last), region } in pins {
         let _ = writeln!(text, "pin {} {} {}", first.0, last.0, one_line(region));
@@ -128,6 +136,9 @@ fn parse_line(line: &str, roster: &mut Roster<()>) -> Option<()> {
         "ended" => roster.ended = words.map(|shard| shard.parse().ok().map(ShardId)).collect::<Option<_>>()?,
         "home" => record.homes.regions.push(rest.to_owned()),
         "homes" => record.homes.assigned = words.map(|position| position.parse().ok()).collect::<Option<_>>()?,
+        "reserved" => {
+            record.homes.reserved = words.map(|shard| shard.parse().ok().map(ShardId)).collect::<Option<_>>()?;
+        }
         "setting" => {
             let (key, value) = rest.split_once(' ')?;
             record.settings.0.insert(key.to_owned(), value.to_owned());
@@ -185,16 +196,25 @@ mod tests {
     fn the_cluster_record_is_read_as_it_was_written() {
         let nodes = [(paxos::NodeId(2), placement::KeyId(5))].into();
         let rotation = placement::Rotation { number: 2, new: "0b".to_owned(), old: Some("0a".to_owned()), nodes };
-        for policies in ["", "[[reads]]\nshards = [1, 2]\nlevel = 'eventual'\n[[policies]]\nhome = 'VA'\n"] {
+        let restricted =
+            "[[policies]]\nshards = [1, 2]\nhomes.VA = 1\nreserve = 1\n[[policies]]\nonly_in.VA = ['VA', 'OR']";
+        for policies in ["", restricted, "[[reads]]\nshards = [1, 2]\nlevel = 'eventual'\n[[policies]]\nhome = 'VA'\n"]
+        {
             let book = Some(PolicyBook::parse("world.toml", policies, 4).unwrap());
             let record = ClusterRecord {
                 world: Some(placement::WorldId(7)),
                 keys: [(paxos::NodeId(1), placement::KeyId(u64::MAX))].into(),
-                policy: placement::ClusterPolicy { book, replace_after_s: Some(0), read_standbys: Some(4) },
+                policy: placement::ClusterPolicy {
+                    book,
+                    replace_after_s: Some(0),
+                    read_standbys: Some(4),
+                    resets_read_standbys: false,
+                },
                 homes: HomeMap {
                     regions: vec!["VA".to_owned()],
                     assigned: vec![1, 0],
                     pins: vec![Pin { buckets: (Bucket(0), Bucket(7)), region: "West Wing".to_owned() }],
+                    reserved: [ShardId(2)].into(),
                 },
                 recoveries: 2,
                 settings: placement::StoredSettings([("accounts.deletion_wait".into(), "\"14 d\"".into())].into()),

@@ -110,6 +110,10 @@ impl<R: Row> Table<R> {
         Self { rows, index, dirty: DirtySet::default() }
     }
 
+    pub fn len(&self) -> usize {
+        self.rows.len()
+    }
+
     pub fn is_empty(&self) -> bool {
         self.rows.is_empty()
     }

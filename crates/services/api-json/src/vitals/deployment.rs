@@ -126,6 +126,10 @@ impl Views<'_> {
                 ProcessFault::CutOff => (format!("a link of {about} is cut or keeps failing"), "A partition"),
                 ProcessFault::TimersOverdue => (format!("timers are overdue on {about}"), "Timers do not fire"),
                 ProcessFault::TimersHeld => (format!("a restore holds the timers on {about}"), "Timers do not fire"),
+                ProcessFault::ReplicasOutside => (
+                    format!("replicas on {about} are outside their allowed regions"),
+                    "A replica is outside its regions",
+                ),
                 ProcessFault::RetentionDelayed => {
                     ("the history's database keeps expired events".to_owned(), "Retention is delayed")
                 }

@@ -37,6 +37,29 @@ pub(super) async fn fence(nodes: &dyn Nodes, assessment: &Assessment, lost: &BTr
     Ok(())
 }
 
+/// The voters of each recovered shard: its survivors, or else one node that residency allows.
+pub(super) fn choose_voters(
+    assessment: &Assessment,
+    world: &Replay,
+    report: &LossReport,
+) -> Result<Vec<Vec<NodeId>>, Error> {
+    let directory = world.directory().ok_or_else(|| inconsistent(FIRST_SHARD, "it is missing"))?;
+    let voters = |(nth, ShardLoss { shard, survivors, .. }): (usize, &ShardLoss)| {
+        if !survivors.is_empty() {
+            return Ok(survivors.clone());
+        }
+        let allowed = directory.record().allowed(*shard);
+        let region = |node: &NodeId| directory.nodes().get(node).map_or("", |listed| &listed.location.region);
+        let nodes: Vec<NodeId> =
+            assessment.survey.nodes().keys().copied().filter(|node| allowed.contains(region(node))).collect();
+        if nodes.is_empty() {
+            return Err(Error::Residency { shard: *shard, regions: allowed.to_string(), needed: 1, found: 0 });
+        }
+        Ok(vec![nodes[nth % nodes.len()]])
+    };
+    report.recovered.iter().enumerate().map(voters).collect()
+}
+
 /// Installs the recovered shards from right to left, so that a child is durable before its parent gives up its buckets.
 pub(super) async fn install_all(
     nodes: &dyn Nodes,
@@ -50,13 +73,10 @@ pub(super) async fn install_all(
     let known =
         world.shards().filter_map(|(.., state)| state.configuration()).chain(assessment.configurations.values());
     let number = known.map(|configuration| configuration.number).max().unwrap_or(0) + RECOVERY_CONFIGURATION_STEP;
-    for (nth, ShardLoss { shard, survivors, acted_on, .. }) in report.recovered.iter().enumerate().rev() {
-        let all = assessment.survey.nodes();
-        let voters = if survivors.is_empty() {
-            all.keys().copied().skip(nth % all.len()).take(1).collect()
-        } else {
-            survivors.clone()
-        };
+    let all = assessment.survey.nodes();
+    for (ShardLoss { shard, acted_on, .. }, voters) in
+        report.recovered.iter().zip(choose_voters(assessment, world, report)?).rev()
+    {
         let recovered = world.get_mut(*shard)?;
         let quorum = QuorumSystem::majority(voters.iter().copied()).map_err(|error| inconsistent(*shard, error))?;
         let incarnations = voters.iter().filter_map(|node| Some((*node, all.get(node)?.incarnation))).collect();

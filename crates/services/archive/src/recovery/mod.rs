@@ -43,7 +43,7 @@ use crate::store::Store;
 use crate::survey::{self, ClusterSurvey};
 use assessment::Assessment;
 use paxos::NodeId;
-use placement::{ClusterId, ShardId};
+use placement::{ClusterId, ClusterPolicy, ShardId};
 use std::collections::BTreeSet;
 use wire::Roster;
 use wire::backup::Retention;
@@ -96,13 +96,17 @@ pub struct Recovery<'a> {
     pub lost: BTreeSet<NodeId>,
     /// A random number, which identifies the hold on the survivors' logs.
     pub id: u64,
+    /// A change of the policy, which applies only if the directory is recovered too.
+    pub policy: Option<ClusterPolicy>,
 }
 
 impl Recovery<'_> {
     /// Reports what a recovery would do, and changes nothing. `scratch` is empty.
     pub async fn plan(&self, archived: Option<&mut Archived>, mut scratch: Replay) -> Result<LossReport, Error> {
         let assessment = Assessment::take_when_applied(self, archived.as_deref()).await?;
-        self.prepare(&assessment, archived, &mut scratch).await
+        let report = self.prepare(&assessment, archived, &mut scratch).await?;
+        install::choose_voters(&assessment, &scratch, &report)?;
+        Ok(report)
     }
 
     /// Recovers the cluster. `scratch` is empty.
@@ -160,6 +164,7 @@ impl Recovery<'_> {
         let salvaged = salvage::load(self.nodes, assessment, archived, world).await?;
         if salvaged.contains_key(&FIRST_SHARD) {
             revocations::carry_over(self.nodes, assessment, world).await?;
+            self.policy.clone().map(|policy| world.apply_policy(policy)).transpose()?;
         }
 
         let mut report = settlement::settle(world, assessment, &salvaged)?;

@@ -40,6 +40,7 @@ impl Node {
                 .into_iter()
                 .chain(disk)
                 .chain(self.host.timer_faults(now))
+                .chain(self.host.residency_fault())
                 .chain(self.memory.faults(self.tap.scarcity()))
                 .chain(self.live.faults())
                 .collect(),

@@ -9,7 +9,7 @@ use wire::{PeerRefusal, Unmet};
 pub(super) struct Health {
     unserved: Gauge,
     /// In the order of [`host::NodeStatus::unmet`].
-    unmet: [Gauge; 3],
+    unmet: [Gauge; 4],
     /// In the order of [`host::NodeStatus::files_differ`].
     files_differ: [Gauge; 2],
     refused: [(PeerRefusal, Counter); 3],

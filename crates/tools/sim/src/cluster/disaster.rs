@@ -58,7 +58,9 @@ impl RecoveryTool {
 
     async fn attempt(&self, id: u64) -> Result<LossReport, Error> {
         let (nodes, lost, mut archived) = (&*self.environment, self.lost.clone(), self.load_archive().await?);
-        Recovery { nodes, cluster: CLUSTER, lost, id }.run(archived.as_mut(), scratch(self.memory_bytes), &|_| ()).await
+        Recovery { nodes, cluster: CLUSTER, lost, id, policy: None }
+            .run(archived.as_mut(), scratch(self.memory_bytes), &|_| ())
+            .await
     }
 
     async fn load_archive(&self) -> Result<Option<Archived>, Error> {

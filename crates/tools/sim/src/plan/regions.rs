@@ -6,7 +6,13 @@ use crate::fault::Fault;
 use crate::network::index;
 use paxos::NodeId;
 use placement::policy::PolicyEntry;
-use placement::{HomePolicy, PolicyBook};
+use placement::{HomePolicy, PolicyBook, RegionName, Residency, ShardId};
+use world::Bucket;
+
+/// The home that a plan with residency restricts.
+pub const RESTRICTED_HOME: &str = "r1";
+/// The regions that may hold its shards.
+const ALLOWED_REGIONS: [&str; 2] = [RESTRICTED_HOME, "r2"];
 
 impl Plan {
     /// Spreads the machines over the zones of three regions, at least 40 ms apart.
@@ -57,6 +63,16 @@ impl Plan {
         self.node_ids().filter(|node| self.region_of(*node) == region).collect()
     }
 
+    /// Whether `node` is in a region that may hold the shards of the [`RESTRICTED_HOME`].
+    pub fn may_hold_restricted(&self, node: NodeId) -> bool {
+        ALLOWED_REGIONS.contains(&self.region_of(node).as_str())
+    }
+
+    /// The shard that held `bucket` at founding.
+    pub fn founder_of(&self, bucket: Bucket) -> ShardId {
+        ShardId(u32::from(bucket.0) * self.shards / Bucket::COUNT + 1)
+    }
+
     /// The policies in a world file that asks for this many `replicas`.
     pub fn policies(&self, replicas: Option<usize>) -> PolicyBook {
         let mut entry = PolicyEntry {
@@ -68,7 +84,11 @@ impl Plan {
         if self.zones {
             let shares = self.node_ids().filter_map(|node| Some((self.region_of(node).parse().ok()?, 1))).collect();
             (entry.home, entry.survive) = (Some(HomePolicy::Shares(shares)), Some(self.policy.survive));
+            entry.reserve = self.features.reserve.into();
         }
-        PolicyBook { reads: Vec::new(), policies: vec![entry] }
+
+        let region = |name| RegionName::new(name).expect("it is a region's name");
+        let only_in = || Residency([(region(RESTRICTED_HOME), ALLOWED_REGIONS.map(region).into())].into());
+        PolicyBook { reads: Vec::new(), policies: vec![entry], only_in: self.features.residency.then(only_in) }
     }
 }

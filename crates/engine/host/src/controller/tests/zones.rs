@@ -38,11 +38,11 @@ impl World {
     }
 
     /// The different placements of all shards but the directory's.
-    fn placements(&self) -> Vec<String> {
+    pub(super) fn placements(&self) -> Vec<String> {
         Vec::from_iter(self.shards[1..].iter().map(|view| self.places(view)).collect::<BTreeSet<_>>())
     }
 
-    fn read_from_tokyo(&mut self, rates: &[(u32, u32)]) {
+    pub(super) fn read_from_tokyo(&mut self, rates: &[(u32, u32)]) {
         self.reads = rates
             .iter()
             .map(|&(shard, looks)| ShardLoad { shard: ShardId(shard), near: N3, decisions: 0, looks })
@@ -104,7 +104,7 @@ fn the_review_of_a_new_region_names_the_land_that_then_moves() {
     let Ok(Reply::Answer(DirectoryAnswer::Review(review))) = world.ask(ask) else { panic!("it is refused") };
     assert_eq!(
         review.homes,
-        [wire::HomeChange { from: Some("IR".into()), to: Some("TO".into()), shards: 2, fields: 20 }]
+        [wire::HomeChange { from: Some("IR".into()), to: Some("TO".into()), shards: 2, fields: 20, wallets: Some(0) }]
     );
 
     world.apply_policy(&wider);
