@@ -26,6 +26,7 @@
 //! | `operator_errors` | empty data directories, divergent policies, intruders, racing orders |
 //! | `health_check` | compares health reports with what clients experience |
 //! | `advice_check` | compares advice on stopping nodes with what then happens |
+//! | `residency` | the check that no replica is created in an excluded region |
 //! | `recovery` | the final phase: repair and liveness check |
 
 mod actions;
@@ -49,6 +50,7 @@ mod lifecycle;
 mod operator;
 mod operator_errors;
 mod recovery;
+mod residency;
 mod rollbacks;
 mod sla_reads;
 mod subscribers;
@@ -189,6 +191,7 @@ pub struct Cluster {
     backups: Rc<Backups>,
     feed: Option<Rc<feed::FeedService>>,
     salvage: Salvage,
+    residency: residency::ResidencyCheck,
 
     oracle: Oracle,
     stats: Stats,
@@ -246,6 +249,7 @@ impl Cluster {
             backups: Rc::new(Backups::new(tools.environment(), plan.seed)),
             tools,
             salvage: Salvage::default(),
+            residency: residency::ResidencyCheck::default(),
             feed: None,
             stats: Stats::default(),
             elections: BTreeMap::new(),

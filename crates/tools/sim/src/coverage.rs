@@ -134,7 +134,8 @@ const KINDS: [(&str, &str); 42] = [
 /// Counters that are expected only in long campaigns.
 const RARE_COUNTERS: [&str; 2] = ["damage met", "starts part-way"];
 /// Counters that only a few of CI's seeds reach.
-const OCCASIONAL_COUNTERS: [&str; 17] = [
+const OCCASIONAL_COUNTERS: [&str; 18] = [
+    "restricted replicas created",
     "declared scores",
     "waits for space",
     "copies trusted",

@@ -1,6 +1,7 @@
 //! Deliberate bugs that test the oracle: each breaks an assumption of the protocol, and some check must catch it. They are injected on the
 //! simulated disk or wire, so the production code needs no switches for them.
 
+use crate::plan::RESTRICTED_HOME;
 use bytes::Bytes;
 use intershard::Chore;
 use paxos::{Message, Slot};
@@ -96,6 +97,8 @@ pub enum Sabotage {
     LostTimers,
     /// A change loses its gift of a field.
     LostGifts,
+    /// The leaders' rosters say that every node is in the restricted home.
+    FalseRegions,
 }
 
 impl Sabotage {
@@ -157,6 +160,9 @@ impl Sabotage {
                 ) => causes.clear(),
                 (Self::HiddenRollbacks, PeerMessage::KnownBoots { peer_boots, .. }) => {
                     *peer_boots = PeerBoots::default();
+                }
+                (Self::FalseRegions, PeerMessage::Roster(roster)) => {
+                    roster.nodes.values_mut().for_each(|node| RESTRICTED_HOME.clone_into(&mut node.region));
                 }
                 (Self::FalseHealth, PeerMessage::Health(health)) => {
                     health.writable = true;

@@ -310,6 +310,8 @@ counters! {
     killed_feeds = "history services killed",
     fenced_archivers = "archivers fenced",
     pruned = "generations pruned",
+    /// Replicas that were created of shards whose leaders knew them to be restricted.
+    restricted_replicas = "restricted replicas created",
     /// Recoveries without a majority.
     recoveries = "recoveries",
     recovered_shards = "shards recovered",

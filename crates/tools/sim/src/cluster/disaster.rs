@@ -84,6 +84,7 @@ impl Cluster {
         self.plan.tools_at = survivor;
         let survived = self.surviving_owners();
         self.oracle.on_history_lost(survived);
+        self.residency.forget_history();
         let tool = RecoveryTool {
             environment: self.tools.environment(),
             lost: lost.iter().copied().collect(),

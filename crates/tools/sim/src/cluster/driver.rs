@@ -263,6 +263,7 @@ impl Cluster {
         let Some(turn) = self.stopwatch.time(Work::Node, || machine.finish_turn(self.now)) else { return };
         self.stats.turns += 1;
         self.carry_out(node, turn);
+        self.note_roster(node);
         let machine = &mut self.machines[index(node)];
         self.stats.truncated_turns += u64::from(machine.host().is_some_and(Host::is_over_read_budget));
         if let Some(at) = self.stopwatch.time(Work::Node, || machine.schedule_tick(self.now)) {

@@ -37,7 +37,10 @@ impl Cluster {
                         self.oracle.report(time, "storage", error);
                     }
                 }
-                Effect::Write(write) => self.write(node, write),
+                Effect::Write(write) => {
+                    self.check_proposals(node, &write);
+                    self.write(node, write);
+                }
                 Effect::SendAnswers => self.answer_clients(node, &relayed),
                 Effect::ReadLog(read) => queue.schedule(machine.disk_mut().read(time, random, read), log_done()),
                 Effect::LoadPage(shard, page) => {

@@ -170,7 +170,9 @@ impl Cluster {
         let map = &self.map;
         self.operator.repairs.retain(|(shard, _), _| map.get(*shard).is_some());
         for ((shard, node), repair) in self.operator.repairs.clone() {
-            if let Some(change) = self.next_step(shard, node, repair) {
+            // The controller replaces a member that may not be added again.
+            let is_allowed = |change: &Change| !matches!(change, Change::Add(new) if self.is_excluded(shard, *new));
+            if let Some(change) = self.next_step(shard, node, repair).filter(is_allowed) {
                 if let Some(leader) = self.leader(shard) {
                     self.ask_for(leader, shard, change);
                 }

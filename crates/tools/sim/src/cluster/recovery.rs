@@ -261,7 +261,9 @@ impl Cluster {
                 }
             }
         }
-        if let Some(what) = self.pending_cheers().or_else(|| self.stale_access_copy()) {
+        if let Some(what) =
+            self.pending_cheers().or_else(|| self.stale_access_copy()).or_else(|| self.misplaced_replica())
+        {
             return Some(what);
         }
         for (shard, probe) in self.recovery.probes.iter().enumerate() {

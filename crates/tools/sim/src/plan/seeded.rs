@@ -176,6 +176,8 @@ impl Plan {
         plan.features.economy = plan.features.changes && seed % 7 >= 3;
         plan.features.timers = plan.features.changes && seed % 3 == 1;
         plan.features.support = plan.features.actions && !seed.is_multiple_of(3) && plan.releases == Releases::Newest;
+        plan.features.residency = zones && !(seed / ZONES_EVERY).is_multiple_of(4) && plan.releases == Releases::Newest;
+        plan.features.reserve = plan.features.residency && seed.is_multiple_of(2);
         plan.features.pruning = plan.features.actions && seed % 2 == 1 && plan.releases == Releases::Newest;
         plan
     }

@@ -39,6 +39,7 @@ mod overload;
 mod partitions;
 mod reconfiguration;
 mod replica_moves;
+mod residency;
 mod rollbacks;
 mod sabotage;
 mod scale;
