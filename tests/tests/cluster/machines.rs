@@ -42,7 +42,8 @@ fn a_machine_is_drained_and_lost_as_a_whole() {
         if lost == json!(["n3", "n4"]) { Ok(()) } else { Err(lost.to_string()) }
     });
 
-    let _ = cli.words("admin drain VA").expect(2).mentions(&["no such node or machine"]);
+    let _ = cli.words("admin drain m9").expect(2).mentions(&["no such machine"]);
+    let _ = cli.words("admin drain VA").expect(3).mentions(&["0 machines would be left"]);
     succeed(&cli, "admin drain M2");
     until("each other machine has one voter of each shard", LONG, || {
         let now = machines_of_voters(&cli);

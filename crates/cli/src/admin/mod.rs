@@ -7,7 +7,7 @@
 //! | `settings`, `balancing` | the stored settings; pins, and the pause of balancing |
 //! | `ok_to_stop`, `rolling_restart` | whether nodes may stop; restarting them all |
 //! | `vitals` | warnings about clocks, keys and services |
-//! | `jobs`, `machines` | drain, remove, rebalance, split and merge; the same for a whole machine |
+//! | `jobs`, `machines` | drain, remove, rebalance, split and merge; the same for a whole machine, zone or region |
 //! | `simulate` | rehearses a loss, more nodes or another policy |
 //! | `replica`, `repair` | membership changes of single shards, and the repair of a wiped node |
 //! | `policy`, `rules`, `upgrade` | the placement policy, the game's rules and the feature level |
@@ -201,8 +201,8 @@ pub enum AdminVerb {
         after_help = "Examples:\n  icefarm admin drain n2 --leaders   # for a short maintenance: its replicas stay\n  icefarm admin drain n2\n  icefarm admin undrain n2"
     )]
     Drain {
-        /// The node, or a machine with all its nodes
-        #[arg(value_name = "NODE|MACHINE")]
+        /// The node, or a machine, a zone or a region with all its nodes
+        #[arg(value_name = "NODE|MACHINE|ZONE|REGION")]
         node: String,
         /// Only let other nodes lead, and leave the replicas
         #[arg(long)]
@@ -213,8 +213,8 @@ pub enum AdminVerb {
     },
     /// Let a drained node hold and lead shards again
     Undrain {
-        /// The node, or a machine with all its nodes
-        #[arg(value_name = "NODE|MACHINE")]
+        /// The node, or a machine, a zone or a region with all its nodes
+        #[arg(value_name = "NODE|MACHINE|ZONE|REGION")]
         node: String,
     },
     /// Move all shards off a node, and take it out of the cluster for good
@@ -223,8 +223,8 @@ pub enum AdminVerb {
         after_help = "Until it is done, `icefarm admin undrain n1` calls it off.\n\nExample:\n  icefarm admin remove-node n1"
     )]
     RemoveNode {
-        /// The node, or a machine with all its nodes; it may be dead
-        #[arg(value_name = "NODE|MACHINE")]
+        /// The node, or a machine, a zone or a region with all its nodes; they may be dead
+        #[arg(value_name = "NODE|MACHINE|ZONE|REGION")]
         node: String,
         /// Do not wait until it is done
         #[arg(long)]
