@@ -105,6 +105,14 @@ groups:
         annotations:
           summary: "{{ $value }} shards do not meet the policy: {{ $labels.requirement }}"
           runbook: "Another policy"
+      - alert: IcefarmReplicaOutside
+        # A node that is down reports nothing. IcefarmPolicyUnmet counts its replicas.
+        expr: max by (instance) (icefarm_process_fault{fault="replicas_outside"}) == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has replicas that `only_in` does not allow there: `icefarm admin status` names the shards"
+          runbook: "A replica is outside its regions"
       - alert: IcefarmStandbyLags
         expr: icefarm_standby_lag_seconds > 30
         for: 5m
@@ -391,6 +399,13 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "A process cannot use its edited files or a stored setting: {{ $labels.fault }}"
+          runbook: "Settings are not in force"
+      - alert: IcefarmSettingsOverridden
+        expr: max(icefarm_process_fault{fault="settings_overridden"}) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "A process's own file overrides a stored setting: `icefarm admin status` names both"
           runbook: "Settings are not in force"
       - alert: IcefarmSettingsPending
         expr: max(max_over_time(icefarm_process_fault{fault="settings_pending"}[5m])) == 1

@@ -627,6 +627,32 @@ tests:
               runbook: "Timers do not fire"
       - { eval_time: 17m, alertname: IcefarmTimersHeld, exp_alerts: [] }
 
+  - name: a replica stays outside its regions, and a file overrides a stored setting
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_process_fault{instance="n1",fault="replicas_outside"}', values: 1x11 0 }
+      - { series: 'icefarm_process_fault{instance="n2",fault="replicas_outside"}', values: 1x3 0x8 }
+      - { series: 'icefarm_process_fault{instance="n2",fault="settings_overridden"}', values: 1x6 0x5 }
+    alert_rule_test:
+      - { eval_time: 9m, alertname: IcefarmReplicaOutside, exp_alerts: [] }
+      - eval_time: 10m
+        alertname: IcefarmReplicaOutside
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: n1 }
+            exp_annotations:
+              summary: "n1 has replicas that `only_in` does not allow there: `icefarm admin status` names the shards"
+              runbook: "A replica is outside its regions"
+      - { eval_time: 12m, alertname: IcefarmReplicaOutside, exp_alerts: [] }
+      - { eval_time: 4m, alertname: IcefarmSettingsOverridden, exp_alerts: [] }
+      - eval_time: 5m
+        alertname: IcefarmSettingsOverridden
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: "A process's own file overrides a stored setting: `icefarm admin status` names both"
+              runbook: "Settings are not in force"
+      - { eval_time: 7m, alertname: IcefarmSettingsOverridden, exp_alerts: [] }
+
   - name: queries delay the retention
     interval: 1m
     input_series:

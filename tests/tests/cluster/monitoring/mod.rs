@@ -5,6 +5,7 @@ mod extended;
 use cluster_tests::must;
 use std::fs;
 use std::path::{Path, PathBuf};
+use wire::processes::ProcessFault;
 
 const ALERTS: &str = "crates/icefarm/package/monitoring/alerts.yml";
 const ALERT_TESTS: &str = "tests/tests/cluster/monitoring/alert_tests.yml";
@@ -34,5 +35,18 @@ fn every_alert_has_a_case_in_which_it_fires_and_clears() {
     for alert in alerts {
         let is_tested = cases.split("- name:").any(|case| fires_and_clears(case, alert));
         assert!(is_tested, "{ALERT_TESTS} has no case in which {alert} fires and then clears");
+    }
+}
+
+#[test]
+fn every_fault_of_a_process_has_an_alert() {
+    let rules = read(ALERTS);
+    let selectors = rules.split("icefarm_process_fault{fault=").skip(1);
+    let watched: Vec<&str> = selectors.filter_map(|rest| rest.split('"').nth(1)).flat_map(|it| it.split('|')).collect();
+
+    for fault in ProcessFault::ALL {
+        // A full disk has a metric of its own, which earlier releases export too.
+        let has_own_metric = rules.contains(&format!("icefarm_{} == 1", fault.word()));
+        assert!(watched.contains(&fault.word()) || has_own_metric, "no alert watches {}", fault.word());
     }
 }
