@@ -28,6 +28,7 @@
 //! | `operating` | stored settings, rolling restarts, heat and pins |
 //! | `operator_errors` | operators' mistakes |
 //! | `identity` | second foundings, duplicate node ids, and nodes that join |
+//! | `residency` | homes that stay in their regions, and the reserve for a later one |
 //! | `policy`, `health` | the policy that the cluster stores, and what it reports of itself |
 //! | `monitoring` | the alerts and the dashboard, with Prometheus |
 //! | `one_node` | every operator's verb on a cluster of one node |
@@ -78,6 +79,7 @@ mod reconfiguration;
 mod regions;
 mod releases;
 mod repair;
+mod residency;
 mod restored_copies;
 mod self_management;
 mod shares;
