@@ -48,6 +48,8 @@ pub struct Site {
     /// At most one node is damaged at a time, so that every shard keeps its quorum.
     damaged: Option<(NodeId, Damage)>,
     archiver: Option<Program>,
+    /// The files with the archive's keys, the current one first; none if the archive is not encrypted.
+    backup_keys: Vec<String>,
     history: History,
     gateways: BTreeMap<Region, Gateway>,
     /// The keys whose rotation has begun and not finished.
@@ -71,6 +73,7 @@ impl Site {
             running: cluster.nodes().collect(),
             damaged: None,
             archiver: None,
+            backup_keys: Vec::new(),
             history: History::new(cli.clone(), &folder, Store::of_seed(seed)),
             machines: cluster.nodes().zip(places).map(|(node, place)| (node, machine(node, place))).collect(),
             gateways: topology.regions().into_iter().map(|region| (region, gateway(region))).collect(),
@@ -148,7 +151,18 @@ impl Site {
 
     /// Shifts the wall clock of the operator's machine.
     pub fn set_clock(&mut self, offset: Option<&str>) {
-        self.cli = self.cli.clone().with_environment(offset.map(clock::shifted).unwrap_or_default());
+        let keys = (!self.backup_keys.is_empty()).then(|| ("ICEFARM_KEY_FILE", self.backup_keys.join(":")));
+        self.cli = self.cli.clone().with_environment(offset.into_iter().flat_map(clock::shifted).chain(keys).collect());
+    }
+
+    pub fn backup_keys(&self) -> &[String] {
+        &self.backup_keys
+    }
+
+    /// Gives all later commands these keys. A release that cannot encrypt ignores them.
+    pub fn set_backup_keys(&mut self, files: Vec<String>) {
+        self.backup_keys = files;
+        self.set_clock(None);
     }
 
     /// The value of `--node` for each founder.

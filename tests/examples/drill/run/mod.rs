@@ -16,11 +16,12 @@ use crate::players::{Players, post};
 use crate::settings::{self, Origin};
 use crate::site::Site;
 use crate::topology::Topology;
-use cluster_tests::{Answer, LONG, TempDir, must, until};
+use cluster_tests::{Answer, LONG, TempDir, cli, must, until};
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::time::{Duration, Instant, SystemTime};
 use world::FeatureLevel;
 
@@ -94,6 +95,10 @@ impl Drill {
         let game_server = GameServer::start();
         settings::write(&site, &game_server);
 
+        // Half of the seeds encrypt their archives, whatever their history's store and their founding release.
+        if matches!(seed % 4, 1 | 2) {
+            site.set_backup_keys(vec![new_backup_key(&program, folder.path(), 0)]);
+        }
         site.open();
         // The feed begins with the service, and the consumer expects every claim.
         site.cli().retry("events");
@@ -195,6 +200,13 @@ impl Drill {
         self.maybe_interrupt(words);
         self.run(words);
     }
+}
+
+/// Creates the `nth` key for archives, and returns its file.
+fn new_backup_key(program: &Path, folder: &Path, nth: usize) -> String {
+    let file = folder.join(format!("backup-{nth}.key")).display().to_string();
+    let _ = cli::run(Command::new(program).args(["admin", "backup", "keygen", &file])).expect(0);
+    file
 }
 
 fn world_of_last_release() -> String {

@@ -2,7 +2,7 @@
 
 use super::TOKEN_KEY;
 use crate::run::checks::Cause;
-use crate::run::{Drill, Moment};
+use crate::run::{Drill, Moment, new_backup_key};
 use crate::site::Site;
 use cluster_tests::must;
 use std::fs;
@@ -18,6 +18,24 @@ impl Drill {
         self.run_interrupted("admin backup create archive");
         self.site.set_clock(None);
         self.site.start_archiver();
+    }
+
+    /// Later restores reach back across the change, and later pruning ends the need for the old key.
+    pub(super) fn change_backup_key(&mut self) {
+        let old = self.site.backup_keys().to_vec();
+        let new = new_backup_key(&self.program, self.folder.path(), old.len());
+        let run_with = |site: &Site, verb: &str, key: &str| {
+            site.cli().words(&format!("admin backup {verb} archive --key-file {key}"))
+        };
+
+        self.site.kill_archiver();
+        let _ = run_with(&self.site, "create", &new).expect(2).mentions(&["is encrypted for the key"]);
+        self.site.set_backup_keys([vec![new.clone()], old.clone()].concat());
+        self.run_interrupted("admin backup create archive");
+        self.site.start_archiver();
+
+        let _ = run_with(&self.site, "list", &new).expect(0);
+        let _ = run_with(&self.site, "list", &old[0]).expect(2).mentions(&["is encrypted for the key"]);
     }
 
     /// The archiver that goes on must not hide the death of the one with another target.
@@ -53,6 +71,7 @@ impl Drill {
         let folder = self.folder.path().join(format!("restored-{}", self.dice.below(u32::MAX)));
         let old = std::mem::replace(&mut self.site, Site::new(&self.program, folder, self.seed));
         self.site.set_rotating(TOKEN_KEY, old.is_rotating(TOKEN_KEY));
+        self.site.set_backup_keys(old.backup_keys().to_vec());
         let from = format!("../{}", old.folder().file_name().expect("a site has a name").display());
         drop(old);
         self.pause();

@@ -13,6 +13,7 @@ mod nodes;
 mod outages;
 mod placement;
 mod recoveries;
+mod regions;
 mod restarts;
 mod rotations;
 mod settings;
@@ -36,6 +37,7 @@ struct Procedure {
 static PROCEDURES: &[Procedure] = &[
     Procedure { name: "back up once", weight: 2, is_possible: |_| true, run: Drill::back_up },
     Procedure { name: "prune", weight: 1, is_possible: Drill::is_backed_up, run: Drill::prune },
+    Procedure { name: "change the backup key", weight: 3, is_possible: |it| it.is_backed_up() && !it.site.backup_keys().is_empty(), run: Drill::change_backup_key },
     Procedure { name: "lose the archive", weight: 1, is_possible: Drill::is_backed_up, run: Drill::lose_archive },
     Procedure { name: "kill the archiver", weight: 1, is_possible: Drill::is_backed_up, run: |it| it.site.kill_archiver() },
     Procedure { name: "kill a second archiver", weight: 1, is_possible: |it| it.is_backed_up() && it.has_all_nodes(), run: Drill::kill_second_archiver },
@@ -45,6 +47,8 @@ static PROCEDURES: &[Procedure] = &[
     Procedure { name: "recover at the limits", weight: 12, is_possible: Drill::may_recover_at_limits, run: Drill::recover_at_limits },
     Procedure { name: "restore at the limits", weight: 12, is_possible: Drill::may_restore_at_limits, run: Drill::restore_at_limits },
     Procedure { name: "give up a region", weight: 5, is_possible: |it| it.has_regions() && it.may_lose_all_nodes(), run: Drill::give_up_region },
+    Procedure { name: "retire a region", weight: 4, is_possible: |it| it.has_regions() && it.may_lose_node(), run: Drill::retire_region },
+    Procedure { name: "restrict a home", weight: 4, is_possible: |it| it.has_regions() && it.has_all_nodes(), run: Drill::restrict_home },
     Procedure { name: "go back to a cold copy", weight: 1, is_possible: Drill::has_all_nodes, run: Drill::roll_back },
     Procedure { name: "rotate the token key", weight: 3, is_possible: |_| true, run: |it| it.rotate(TOKEN_KEY) },
     Procedure { name: "rotate the authority", weight: 3, is_possible: |_| true, run: |it| it.rotate("authority") },

@@ -32,6 +32,10 @@ impl Drill {
         // A standby for readers can hide the loss of a remote copy, so only some policies allow them.
         let readers = if limit.is_empty() { "read_standbys = 0" } else { "" };
         let policy = format!("{readers}\n[[policies]]\nhomes = {{ {homes} }}\nsurvive = '{survive}'\n{limit}");
+        self.put_in_force(&policy);
+    }
+
+    pub(super) fn put_in_force(&mut self, policy: &str) {
         must(fs::write(self.site.folder().join("policy.toml"), policy));
         self.run("admin simulate --policy policy.toml --add 1");
         self.run_interrupted("admin policy apply policy.toml");
