@@ -100,6 +100,14 @@ impl ClusterRecord {
         Self { policy, homes, ..self }
     }
 
+    /// Whether `homes` would allow some shard a region that is excluded now.
+    pub(crate) fn is_widened_by(&self, homes: &HomeMap) -> bool {
+        let mut founders = (1..).map(ShardId).take(self.homes.assigned.len());
+        self.policy.only_in().is_some_and(|only_in| {
+            founders.any(|shard| !homes.allowed(shard, only_in).is_within(self.homes.allowed(shard, only_in)))
+        })
+    }
+
     /// Where the replicas of `shard` may be.
     pub fn allowed(&self, shard: ShardId) -> Allowed<'_> {
         self.policy.only_in().map(|only_in| self.homes.allowed(shard, only_in)).unwrap_or_default()

@@ -276,6 +276,8 @@ impl<R: Edition> Directory<R> {
                     third.record.keys.extend(keys);
                 });
             }
+            // An earlier controller's map may be chosen after a later one, which it has not seen.
+            Order::HomeMap(map) if self.third.record.is_widened_by(&map) => return Err(OrderError::Conflict),
             Order::HomeMap(map) => self.change_record(|third| third.record.homes = *map),
             Order::MarkStandbys(marks) => marks.into_iter().for_each(|(mark, is_set)| self.mark_standby(mark, is_set)),
             Order::Split(decision) => return self.split(now, decision),

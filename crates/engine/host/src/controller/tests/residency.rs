@@ -112,6 +112,18 @@ fn a_restriction_is_refused_if_the_shards_have_gained_more_voters_than_its_regio
 }
 
 #[test]
+fn a_map_that_was_computed_before_the_homes_were_assigned_lifts_no_restriction() {
+    let mut world = World::zoned(9, 3, &restricted("'IR'"));
+    world.order(Order::Policy(Box::new(ClusterPolicy::parse("policy", &restricted("'IR'"), 8).unwrap())));
+    let assigned = world.directory.record().homes.clone();
+    let mut stale = assigned.clone();
+    stale.assigned.swap(0, world.irish_shard().0 as usize - 1);
+
+    assert!(world.directory.apply(Millis(0), Order::HomeMap(Box::new(stale))).is_err());
+    assert_eq!(world.directory.record().homes, assigned);
+}
+
+#[test]
 fn no_operators_home_crosses_a_restriction_so_two_shards_that_merge_never_differ_in_it() {
     let mut world = World::zoned(9, 3, &restricted("'IR', 'TO'"));
     let irish = world.irish_shard();
