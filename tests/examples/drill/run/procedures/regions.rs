@@ -47,8 +47,7 @@ impl Drill {
         self.put_in_force(TWO_HOMES);
 
         let excluded = self.site.running_at(|place| place.region == "IR");
-        let is_restricted =
-            |shard: &u64| self.run(&format!("admin why {shard} --json")).json()["home"]["region"] == "VA";
+        let is_restricted = |shard: &u64| self.run(&format!("admin why {shard} --json")).json()["home"] == "VA";
         let shard = until("the shards of VA have left IR", SETTLING, || {
             let shards: Vec<_> = self.shards().into_iter().filter(|(shard, _)| is_restricted(shard)).collect();
             let has_left = shards.iter().all(|(_, copies)| copies.members().all(|node| !excluded.contains(&node)));
