@@ -110,7 +110,7 @@ impl Cluster {
         let mut spared: BTreeMap<_, _> = current.map(|view| (view.shard, view.buckets.0)).collect();
         let rehearsal = rehearse(snapshot, &scenario, &mut |_| ()).expect("only a policy can be refused");
         rehearsal.stopped.iter().for_each(|stopped| _ = spared.remove(&stopped.shard));
-        spared.retain(|shard, _| !self.are_survivors_behind(*shard, nodes));
+        spared.retain(|shard, _| !self.are_survivors_behind(*shard, nodes) && !self.awaits_snapshot(*shard, nodes));
         spared.into_values().collect()
     }
 
@@ -121,6 +121,16 @@ impl Cluster {
         let newest = applied().map(|(_, slot)| slot).max().unwrap_or(0);
         let surviving = applied().filter(|(node, _)| !lost.contains(node)).map(|(_, slot)| slot).max();
         surviving.is_some_and(|slot| newest - slot > LONG_BACKLOG)
+    }
+
+    /// Whether a voter outside `lost` is behind, and is installing a snapshot. On a slow disk, that too may outlast [`FAILOVER_TIME`].
+    fn awaits_snapshot(&self, shard: placement::ShardId, lost: &BTreeSet<NodeId>) -> bool {
+        let Some(current) = self.configuration(shard) else { return false };
+        let is_voter = |it: &&Machine| !lost.contains(&it.id()) && current.quorum.voters().contains(&it.id());
+        let applied = |it: &Machine| it.replica(shard).map(shard::Replica::applied);
+        let newest = self.awake_machines().filter_map(applied).max();
+        let is_fetching = |it: &Machine| it.host().is_some_and(|host| host.incoming_snapshots() > 0);
+        self.awake_machines().filter(is_voter).any(|it| applied(it) < newest && is_fetching(it))
     }
 
     fn snapshot(&mut self) -> Option<ClusterSnapshot> {
