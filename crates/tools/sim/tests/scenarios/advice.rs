@@ -97,3 +97,8 @@ fn rehearsal_covers_no_shard_whose_voters_have_changed_since_its_snapshot() {
 fn a_rehearsal_promises_no_time_if_all_survivors_have_a_long_backlog() {
     assert_eq!(sim::run::run(Plan::of_seed(7_434_061), false).failure, None);
 }
+
+#[test]
+fn a_rehearsal_promises_no_time_while_a_surviving_voter_installs_a_snapshot() {
+    assert_eq!(sim::run::run(Plan::of_seed(248_001_301), false).failure, None);
+}
