@@ -5,6 +5,7 @@
 mod support;
 
 use bytes::Bytes;
+use harness::Ports;
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 use support::{LONG, N1, N2, N3, Scratch, anywhere, authority, bind, config, next, until, until_trouble, unused, up};
@@ -127,7 +128,9 @@ async fn of_two_nodes_only_the_higher_one_dials() {
 #[tokio::test]
 async fn a_lower_peer_that_restarts_is_down_then_up_again() {
     let ca = authority();
-    let (one, mut at_one, addr) = bind(config(&ca, N1, &[(N2, unused())]));
+    let ports = Ports::lease().unwrap();
+    let first = TransportConfig { listen: ports.of(N1).unwrap(), ..config(&ca, N1, &[(N2, unused())]) };
+    let (one, mut at_one, addr) = bind(first);
     let (two, mut at_two, _) = bind(config(&ca, N2, &[(N1, addr)]));
     assert_eq!(next(&mut at_one).await, up(N2));
     assert_eq!(next(&mut at_two).await, up(N1));
@@ -179,7 +182,8 @@ async fn a_duplicate_node_id_is_refused_while_the_first_process_is_alive() {
 #[tokio::test]
 async fn a_peer_that_was_killed_is_noticed_when_it_is_back_without_waiting_for_the_time_out() {
     let ca = authority();
-    let first = config(&ca, N1, &[(N2, unused())]);
+    let ports = Ports::lease().unwrap();
+    let first = TransportConfig { listen: ports.of(N1).unwrap(), ..config(&ca, N1, &[(N2, unused())]) };
     let (killed, addr) = doomed(first.clone());
     let mut second = config(&ca, N2, &[(N1, addr)]);
     // With this idle time, only a message from the restarted node can end the old connection in time.
@@ -188,8 +192,7 @@ async fn a_peer_that_was_killed_is_noticed_when_it_is_back_without_waiting_for_t
     let (_two, mut at_two, _) = bind(second);
     assert_eq!(next(&mut at_two).await, up(N1));
     killed.send(()).unwrap();
-    let again = TransportConfig { listen: addr, ..first };
-    let (_one, mut at_one, _) = bind_soon(&again).await;
+    let (_one, mut at_one, _) = bind_soon(&first).await;
     assert_eq!(next(&mut at_two).await, Event::PeerDown(N1));
     assert_eq!(next(&mut at_two).await, up(N1));
     assert_eq!(next(&mut at_one).await, up(N2));

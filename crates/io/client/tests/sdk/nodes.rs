@@ -3,10 +3,11 @@
 
 use auth::{Subject, Token, TokenKey, TokenPublic};
 use client::{NodeEntry, Options, Profile, RequestOptions};
+use harness::Ports;
 use paxos::{Ballot, NodeId, Slot};
 use placement::ShardMap;
 use std::collections::BTreeMap;
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
@@ -61,7 +62,9 @@ pub struct Cluster {
     key: TokenKey,
     world: Arc<World>,
     nodes: BTreeMap<NodeId, Node>,
-    addrs: BTreeMap<NodeId, SocketAddr>,
+    /// A port from `bind(0)` could be given out again before its node starts, or while it is stopped.
+    ports: Ports,
+    members: Vec<NodeId>,
 }
 
 struct Node {
@@ -119,17 +122,12 @@ impl Cluster {
             fields: Mutex::default(),
             answered: Mutex::default(),
         });
-        // These ports are free at the moment.
-        let addrs = ids.into_iter().map(|node| {
-            let socket = std::net::UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
-            (node, socket.local_addr().unwrap())
-        });
-        Self { scratch, ca, key, world, nodes: BTreeMap::new(), addrs: addrs.collect() }
+        Self { scratch, ca, key, world, nodes: BTreeMap::new(), ports: Ports::lease().unwrap(), members: ids }
     }
 
     pub fn start_node(&mut self, node: NodeId) {
         let identity = self.ca.issue_node(node).unwrap();
-        let config = TransportConfig::new(identity, self.addrs[&node], Vec::new());
+        let config = TransportConfig::new(identity, self.addr(node), Vec::new());
         let (transport, events) = Transport::bind(config).unwrap();
         let mood = Arc::new(Mutex::new(Mood::Serves));
         tokio::spawn(serve(node, transport.clone(), events, mood.clone(), self.world.clone()));
@@ -137,7 +135,7 @@ impl Cluster {
     }
 
     pub async fn stop_node(&mut self, node: NodeId) {
-        let addr = self.addrs[&node];
+        let addr = self.addr(node);
         let node = self.nodes.remove(&node).unwrap();
         node.transport.shutdown("the test stops it", Duration::from_millis(200)).await;
 
@@ -175,7 +173,7 @@ impl Cluster {
     }
 
     pub fn addr(&self, node: NodeId) -> SocketAddr {
-        self.addrs[&node]
+        self.ports.of(node).unwrap()
     }
 
     pub fn profile(&self) -> Profile {
@@ -188,7 +186,7 @@ impl Cluster {
             cluster: ClusterId(7),
             ca: self.scratch.0.join("ca.pem"),
             token: key.issue(&token),
-            nodes: self.addrs.iter().map(|(node, addr)| entry(*node, *addr)).collect(),
+            nodes: self.members.iter().map(|node| entry(*node, self.addr(*node))).collect(),
             player: None,
         }
     }
