@@ -177,6 +177,32 @@ fn status_and_a_metric_name_a_replica_from_before_the_restriction_until_it_has_l
 
 #[test]
 #[ignore = "takes a long time"]
+fn repair_of_a_wiped_node_skips_the_shards_that_exclude_it_and_repairs_the_others() {
+    let homes = "[[policies]]\nhomes = { VA = 1, IR = 1 }";
+    let mut cluster = start("excluded-repair", &["VA", "IR", "IR", "IR"], 8, homes);
+    let cli = cluster.cli();
+    // n4 is in service, empty and down, so every shard keeps its voter on n1.
+    for words in ["drain n4", "balancing pause", "undrain n4"] {
+        cli.retry(&format!("admin {words}"));
+    }
+    cluster.stop(NodeId(4));
+    must(fs::write(cluster.folder().join("policy.toml"), format!("only_in.IR = ['IR']\n{homes}")));
+    cli.retry("admin policy apply policy.toml");
+    until_contains("outside their allowed regions", || cli.words("admin status").stdout);
+
+    cluster.stop(N1);
+    cluster.wipe(N1);
+    cluster.restart(N1);
+    let refusal = until_contains("only_in", || cli.words("admin repair n1").stderr);
+    assert!(!refusal.contains("again"), "{refusal}");
+
+    let tasks = cli.json("admin repair n1 --dry-run", 0)["shards"].take();
+    let left: Vec<u64> = tasks.as_array().unwrap().iter().map(|task| task["shard"].as_u64().unwrap()).collect();
+    assert_eq!(left.len(), 4, "only the Irish shards are left: {tasks}");
+}
+
+#[test]
+#[ignore = "takes a long time"]
 fn a_region_that_is_lost_with_the_directory_is_recovered_abroad_only_by_an_explicit_policy() {
     let cluster = start("confined", &["IR", "IR", "IR", "VA"], 2, "[[policies]]\nhome = 'IR'\nonly_in.IR = ['IR']");
     let cli = cluster.cli();

@@ -42,6 +42,11 @@ async fn repair_shard(session: &Session<'_>, node: NodeId, position: &str, task:
     for &step in &task.steps {
         let action = format!("{position} shard {}: {}", task.shard, step_name(&step));
         change(session, &action, task.shard, step).await.map_err(|failure| {
+            if failure.status == Exit::Usage {
+                return failure.hint(
+                    "any shard that accepts the node is repaired; `icefarm admin status` says what the others need",
+                );
+            }
             failure.hint(format!("run `icefarm admin repair {node}` again: it continues where it stopped"))
         })?;
     }
