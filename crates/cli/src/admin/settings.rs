@@ -17,6 +17,7 @@ use world::rules::Difference;
 const ACTION: &str = "admin settings";
 /// `show` begins with this and the settings' revision. It is a comment, so that the text stays a valid `live.toml`.
 const REVISION_PREFIX: &str = "# revision ";
+const REVISION_DIGITS: usize = 16;
 
 #[derive(Clone, Debug, Subcommand)]
 pub enum SettingsVerb {
@@ -82,9 +83,7 @@ async fn apply(session: &Session<'_>, file: &Path, dry_run: bool) -> Result<(), 
     let name = file.display();
     let text = read_text(file).map_err(|error| Failure::usage(format!("cannot read {name}: {error}")))?;
     let wanted = stored::parse_file(&text).map_err(|why| Failure::usage(format!("{name}: {why}")))?;
-    let revision = text.lines().find_map(|line| line.trim().strip_prefix(REVISION_PREFIX)?.split_whitespace().next());
-    // A person's own comment may begin with the same word.
-    let revision = revision.filter(|word| word.len() == stored::revision(&wanted).len());
+    let revision = revision_in(&text);
 
     let replace = |current: &StoredSettings| {
         let changes = current.changes_to(&stored::unmasked(wanted.clone(), current));
@@ -100,6 +99,13 @@ async fn apply(session: &Session<'_>, file: &Path, dry_run: bool) -> Result<(), 
         )))
     };
     edit(session, dry_run, replace).await
+}
+
+/// The revision that `show` has printed into `text`. A person's own comment may begin with the same word, and may come first.
+fn revision_in(text: &str) -> Option<&str> {
+    let mut words =
+        text.lines().filter_map(|line| line.trim().strip_prefix(REVISION_PREFIX)?.split_whitespace().next());
+    words.find(|word| word.len() == REVISION_DIGITS && word.bytes().all(|byte| byte.is_ascii_hexdigit()))
 }
 
 async fn show(session: &Session<'_>) -> Result<(), Failure> {
@@ -199,4 +205,16 @@ fn report(
         "in force within five seconds; `icefarm admin status` names any process where it is not".to_owned()
     };
     stdout::text(&format!("{lines}{end}\n"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_persons_comment_neither_hides_the_revision_nor_passes_for_one() {
+        let revision = stored::revision(&StoredSettings::default());
+        assert_eq!(revision_in(&format!("# revision 2 by Anna\n{REVISION_PREFIX}{revision}\n")), Some(&*revision));
+        assert_eq!(revision_in("# revision 2027-01-08T10:00\n"), None);
+    }
 }
