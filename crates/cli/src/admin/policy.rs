@@ -94,7 +94,8 @@ pub async fn apply(session: &Session<'_>, file: &Path, dry_run: bool) -> Result<
         reset_read_standbys(&mut next, &query_snapshot(session, &action).await?);
     }
     let after = in_force(&now).updated(next.clone());
-    let (changes, notes) = (differences(&now, &after), side_effects(&now, &next, &after));
+    let changes = differences(&now, &after);
+    let notes = side_effects(&now, &next, &after);
 
     // An earlier release has no homes to review, and a policy that cannot be met is refused again below.
     let review = match session.client.directory(DirectoryAsk::ReviewPolicy(Box::new(next.clone()))).await {

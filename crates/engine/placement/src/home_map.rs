@@ -94,7 +94,8 @@ impl HomeMap {
     /// if it can get an unrestricted one. Later it could not, because that would lift its restriction.
     #[must_use]
     pub fn entering(&self, before: &Residency, policies: &Policies) -> Self {
-        let (mut map, only_in) = (self.clone(), policies.only_in());
+        let mut map = self.clone();
+        let only_in = policies.only_in();
         if !self.allowed(DIRECTORY, before).is_restricted()
             && self.allowed(DIRECTORY, only_in).is_restricted()
             && policies.of(DIRECTORY).homes().iter().any(|home| !only_in.of(home.as_str()).is_restricted())
@@ -122,7 +123,8 @@ impl HomeMap {
         let mut homes = vec![None; founders.len()];
         let mut groups: BTreeMap<(&Shares, u32), Vec<Member<'_>>> = BTreeMap::new();
         for (at, shard) in (0..founders.len()).zip((1..).map(ShardId)) {
-            let (policy, fixed) = (policies.of(shard), self.fixed_home(policies, shard));
+            let policy = policies.of(shard);
+            let fixed = self.fixed_home(policies, shard);
             match &policy.home {
                 HomePolicy::Players => homes[at] = fixed,
                 HomePolicy::Region(region) => homes[at] = fixed.or(Some(region.as_str())),
@@ -160,7 +162,8 @@ impl HomeMap {
 
     /// The home that a founding shard must have, whatever the shares.
     fn fixed_home<'a>(&'a self, policies: &'a Policies, shard: ShardId) -> Option<&'a str> {
-        let (policy, only_in) = (policies.of(shard), policies.only_in());
+        let policy = policies.of(shard);
+        let only_in = policies.only_in();
         let named = || policy.homes().into_iter().map(RegionName::as_str);
         let home = self.assigned_to(shard);
 

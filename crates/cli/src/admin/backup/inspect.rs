@@ -18,7 +18,8 @@ use world::Millis;
 const MAX_CLOCK_LEAD_MS: u64 = 10_000;
 
 pub async fn list(globals: &Globals, target: &Target, keys: &KeyArgs) -> Result<(), Failure> {
-    let (store, failed) = (keys.open(target)?, |error| present::failure(target, &error));
+    let store = keys.open(target)?;
+    let failed = |error| present::failure(target, &error);
     let catalog = Catalog::read(&*store).await.map_err(failed)?;
     let age_ms = catalog.last_point().map(|point| now().0.saturating_sub(point.began.0));
     let json = json!({
@@ -76,7 +77,8 @@ pub async fn verify(
     at: Option<Millis>,
     dir: Option<&Path>,
 ) -> Result<(), Failure> {
-    let (store, failed) = (keys.open(target)?, |error| present::failure(target, &error));
+    let store = keys.open(target)?;
+    let failed = |error| present::failure(target, &error);
     let catalog = Catalog::read(&*store).await.map_err(failed)?;
     let (point, mut world) = (catalog.find(&*store, at).await.map_err(failed)?, scratch::world(dir)?);
     present::note_doubts(&catalog, &point, at);

@@ -104,7 +104,8 @@ pub fn run(globals: &Globals, args: &RecoverArgs) -> Result<(), Failure> {
 
 /// The archive's world as of its last round, and its last complete point.
 async fn load_archive(target: &Target, args: &RecoverArgs) -> Result<(Archived, Option<Point>), Failure> {
-    let (store, failed) = (args.keys.open(target)?, |error| present::failure(target, &error));
+    let store = args.keys.open(target)?;
+    let failed = |error| present::failure(target, &error);
     let catalog = Catalog::read(&*store).await.map_err(failed)?;
     let last = match catalog.last_round().filter(|_| args.at.is_none()) {
         Some(point) => catalog.check_end(&*store).await.map(|()| point.clone()),

@@ -112,7 +112,8 @@ async fn restore(
     args: &RestoreArgs,
     addresses: Vec<NodeAddress>,
 ) -> Result<(Point, Audit, ClusterId), Failure> {
-    let (store, failed) = (args.archive_keys.open(&args.target)?, |error| present::failure(&args.target, &error));
+    let store = args.archive_keys.open(&args.target)?;
+    let failed = |error| present::failure(&args.target, &error);
     let catalog = Catalog::read(&*store).await.map_err(failed)?;
     let policy =
         args.policy.as_deref().map(|file| policy::read_alone(file, catalog.source.founding_shards)).transpose()?;

@@ -16,7 +16,8 @@ pub(super) fn in_service<'a>(nodes: impl IntoIterator<Item = &'a NodeView>) -> T
 impl ClusterView<'_> {
     /// The shards that do not meet the policy, in a world whose shards were founded with this many `voters`.
     pub(super) fn unmet(&self, voters: usize) -> Unmet {
-        let (parts, mut unmet) = (self.parts_of(&in_service(&self.nodes)), Unmet::default());
+        let parts = self.parts_of(&in_service(&self.nodes));
+        let mut unmet = Unmet::default();
         for (&shard, view) in &self.shards {
             let (policy, count) = (self.policies.of(shard), view.voters.len());
             if policy.replicas.map_or(count < voters, |replicas| count != replicas) {

@@ -60,11 +60,13 @@ impl ClusterView<'_> {
             }
         }
 
-        let (cluster, mut rooms) = (in_service(&self.nodes), BTreeMap::new());
+        let cluster = in_service(&self.nodes);
+        let mut node_counts = BTreeMap::new();
         for (&shard, view) in self.shards.iter().filter(|(shard, _)| policies.of(**shard).replicas.is_none()) {
-            let (allowed, voters) = (policies.allowed(shard, &after), view.voters.len());
+            let allowed = policies.allowed(shard, &after);
+            let voters = view.voters.len();
             if allowed.is_restricted()
-                && voters > *rooms.entry(allowed).or_insert_with(|| cluster.within(allowed).nodes())
+                && voters > *node_counts.entry(allowed).or_insert_with(|| cluster.within(allowed).nodes())
             {
                 return Err(format!(
                     "shard {shard} has {voters} voters, and {allowed} has fewer nodes: add nodes, or set replicas"
