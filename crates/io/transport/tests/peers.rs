@@ -5,10 +5,10 @@
 mod support;
 
 use bytes::Bytes;
-use harness::Ports;
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 use support::{LONG, N1, N2, N3, Scratch, anywhere, authority, bind, config, next, until, until_trouble, unused, up};
+use test_ports::Ports;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 use transport::{ClusterCa, Event, NodeIdentity, PeerStatus, SendError, Transport, TransportConfig, TransportError};

@@ -84,7 +84,8 @@ impl Cluster {
 
     /// A node's leased addresses, as `--node` takes them.
     pub fn site(&self, node: NodeId) -> Result<String, Error> {
-        self.ports.of(node).map(|address| format!("{address},{}", address.port()))
+        let address = self.ports.of(node)?;
+        Ok(format!("{address},{}", address.port()))
     }
 
     /// Creates the cluster's files with `icefarm cluster init`. `sites` has the value of `--node` for each node.

@@ -9,11 +9,10 @@
 //! | `postgres` | a private PostgreSQL server, and a pooler in front of it |
 //! | `process` | a child process and its captured output |
 //! | [`procfs`] | the state, CPU time, memory and ports of processes |
-//! | `ports`, `temp_dir` | ports and directories that concurrent clusters do not share |
+//! | `temp_dir` | directories that concurrent clusters do not share |
 
 mod cluster;
 mod network;
-mod ports;
 mod postgres;
 mod process;
 pub mod procfs;
@@ -22,12 +21,12 @@ mod temp_dir;
 
 pub use cluster::{Cluster, Size, node_command};
 pub use network::Network;
-pub use ports::Ports;
 pub use postgres::{Pooler, Postgres};
 pub use process::{Process, signal};
 pub use rustix::process::Signal;
 pub use small_disk::SmallDisk;
 pub use temp_dir::TempDir;
+pub use test_ports::Ports;
 
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
@@ -55,8 +54,8 @@ pub enum Error {
     NotRunning(String),
     #[error("{} has no {expected}", path.display())]
     Malformed { path: PathBuf, expected: String },
-    #[error("no free port is left for {0}")]
-    NoPort(String),
+    #[error(transparent)]
+    NoPort(#[from] test_ports::NoPort),
 }
 
 impl Error {

@@ -3,7 +3,6 @@
 
 use auth::{Subject, Token, TokenKey, TokenPublic};
 use client::{NodeEntry, Options, Profile, RequestOptions};
-use harness::Ports;
 use paxos::{Ballot, NodeId, Slot};
 use placement::ShardMap;
 use std::collections::BTreeMap;
@@ -12,6 +11,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, SystemTime};
+use test_ports::Ports;
 use transport::{ClusterCa, ClusterId, Event, EventReceiver, Transport, TransportConfig};
 use wire::codec::{encode, encode_named};
 use wire::history::{HistoryAnswer, HistoryFailure, HistoryReply};

@@ -48,9 +48,10 @@ pub const LAYERS: &[Layer] = &[
     layer("pool", Io, "host"),
     layer("archive", Deterministic, "world actions land paxos placement wire shard host storage"),
     layer("history", Deterministic, "world land paxos placement wire archive"),
-    layer("transport", Io, "primitives paxos placement"),
+    layer("test-ports", Io, "paxos"),
+    layer("transport", Io, "primitives paxos placement test-ports"),
     layer("auth", Io, "primitives paxos placement transport"),
-    layer("client", Io, "world actions pacing paxos placement wire client-proto transport auth"),
+    layer("client", Io, "world actions pacing paxos placement wire client-proto transport auth test-ports"),
     layer(
         "icefarm-client",
         Io,
@@ -69,7 +70,7 @@ pub const LAYERS: &[Layer] = &[
     layer(
         "gateway",
         Io,
-        "world actions pacing paxos placement wire transport auth consistency-audit client api-json names gateway-proto outbound shares settings oidc live-views",
+        "world actions pacing paxos placement wire transport auth consistency-audit client api-json names gateway-proto outbound shares settings oidc live-views test-ports",
     ),
     layer(
         "node",
@@ -99,7 +100,7 @@ pub const LAYERS: &[Layer] = &[
         Io,
         "primitives world actions land paxos placement wire shard storage archive transport auth api-json settings gateway node",
     ),
-    layer("harness", Io, "paxos"),
+    layer("harness", Io, "paxos test-ports"),
     layer("generator", Io, "harness world paxos placement wire checker storage transport client api-json"),
     layer(
         "icefarm-load",

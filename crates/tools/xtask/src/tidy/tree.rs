@@ -15,7 +15,7 @@ pub struct Member {
     pub name: String,
     /// Its folder, relative to the root: `crates/model/world`.
     pub folder: String,
-    /// The crates of this workspace that it depends on in any way. Only `harness`, which any test may use, does not count in tests.
+    /// The crates of this workspace that it depends on in any way.
     pub siblings: BTreeSet<String>,
     /// The external crates among its normal dependencies.
     pub externals: BTreeSet<String>,
@@ -189,9 +189,6 @@ fn members(metadata: &Value, root: &Path) -> Result<(Vec<Member>, BTreeSet<Strin
             asked.extend(
                 list(&dependency["features"], "features")?.iter().map(|feature| format!("{name}/{}", text(feature))),
             );
-            if dependency["kind"] == "dev" && name == "harness" {
-                continue;
-            }
             if dependency["path"].is_string() {
                 member.siblings.insert(name);
             } else if dependency["kind"].is_null() {

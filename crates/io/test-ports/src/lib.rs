@@ -3,7 +3,6 @@
 //! A port from `bind(0)` is free only until the next `bind(0)`. A cluster needs its ports for longer: before a node starts, and while a killed
 //! node is down. So each cluster leases a block of ports below those that the kernel and `icefarm up` hand out.
 
-use crate::Error;
 use paxos::NodeId;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
 use std::ops::Range;
@@ -19,6 +18,11 @@ const SPARE: u16 = 16;
 /// Blocks are used in rotation, so that the clients of a finished test do not reach the next test's nodes.
 static NEXT_BLOCK: AtomicU16 = AtomicU16::new(0);
 
+/// Every block is leased, or a block has no further port.
+#[derive(Debug, thiserror::Error)]
+#[error("no free port is left for {0}")]
+pub struct NoPort(String);
+
 /// A leased block of ports.
 #[derive(Debug)]
 pub struct Ports {
@@ -30,10 +34,10 @@ pub struct Ports {
 
 impl Ports {
     /// Leases a block whose ports are all free.
-    pub fn lease() -> Result<Self, Error> {
+    pub fn lease() -> Result<Self, NoPort> {
         let mut blocks = (0..BLOCKS).map(|_| NEXT_BLOCK.fetch_add(1, Ordering::Relaxed) % BLOCKS);
         let leased = blocks.find_map(|block| Self::try_lease(PORTS.start + block * BLOCK));
-        leased.ok_or_else(|| Error::NoPort(format!("a block of {BLOCK} in {PORTS:?}")))
+        leased.ok_or_else(|| NoPort(format!("a block of {BLOCK} in {PORTS:?}")))
     }
 
     fn try_lease(first: u16) -> Option<Self> {
@@ -43,17 +47,15 @@ impl Ports {
     }
 
     /// A node's address: QUIC uses the UDP port and HTTP the TCP port. Consecutive nodes have consecutive ports, as `icefarm up` expects.
-    pub fn of(&self, node: NodeId) -> Result<SocketAddr, Error> {
+    pub fn of(&self, node: NodeId) -> Result<SocketAddr, NoPort> {
         let offset = u16::try_from(node.0).ok().filter(|offset| (1..SPARE).contains(offset));
-        offset.map(|offset| loopback(self.first + offset)).ok_or_else(|| Error::NoPort(node.to_string()))
+        offset.map(|offset| loopback(self.first + offset)).ok_or_else(|| NoPort(node.to_string()))
     }
 
     /// An address that belongs to no node, and that no earlier call has returned.
-    pub fn spare(&self) -> Result<SocketAddr, Error> {
+    pub fn spare(&self) -> Result<SocketAddr, NoPort> {
         let offset = self.next_spare.fetch_add(1, Ordering::Relaxed);
-        (offset < BLOCK)
-            .then(|| loopback(self.first + offset))
-            .ok_or_else(|| Error::NoPort("another server".to_owned()))
+        (offset < BLOCK).then(|| loopback(self.first + offset)).ok_or_else(|| NoPort("another server".to_owned()))
     }
 }
 
