@@ -33,6 +33,17 @@ function keepPace(): void {
   };
 }
 
+/** Runs in the page: marks each key press and each new socket on the page's own timeline. */
+function markKeysAndSockets(): void {
+  addEventListener("keydown", ({ timeStamp }) => performance.mark("key", { startTime: timeStamp }), true);
+  globalThis.WebSocket = class extends WebSocket {
+    constructor(url: string | URL) {
+      super(url);
+      performance.mark("socket");
+    }
+  };
+}
+
 test.describe("with a history service", () => {
   let cluster: Cluster;
   test.beforeAll(async () => {
@@ -115,12 +126,16 @@ test.describe("with a history service", () => {
 test("a page leaves a silent node within five seconds of a command", ALONE, async ({ context }) => {
   const cluster = await Cluster.start();
   try {
+    await context.addInitScript(markKeysAndSockets);
     const page = await sit(context, cluster, 3, "diego", link([30_950, 8_190]));
     await chooseMiddle(page);
     await expect(page.getByRole("button", { name: "Claim this field" })).toBeEnabled();
 
     cluster.pause(3);
-    const [next] = await Promise.all([page.waitForEvent("websocket", { timeout: 5_000 }), page.keyboard.press("c")]);
+    const [next] = await Promise.all([page.waitForEvent("websocket"), page.keyboard.press("c")]);
+    const waitedMs = await page.evaluate(() => performance.measure("wait", "key", "socket").duration);
+    console.log(`left after ${Math.round(waitedMs)} ms`);
+    expect(waitedMs).toBeLessThan(5_000);
     expect(new URL(next.url()).host).not.toBe(new URL(cluster.at(3)).host);
     await expect(page.locator("#toasts")).toContainText("Field 30950, 8190 is yours");
     await expect(page.locator("#purse")).toContainText("1 field");

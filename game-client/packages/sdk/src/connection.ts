@@ -118,8 +118,11 @@ interface Events {
 const CHECK_MS = 250;
 /** The clients of a gateway lose it together, so they spread their next attempts over this time, in milliseconds. */
 const JITTER_MS = 1_000;
-/** The same after silence, which has cost four seconds already: a command must move on within five. */
-const SILENCE_JITTER_MS = 500;
+/**
+ * The jitter after silence, in milliseconds. Detecting silence takes four seconds and up to `CHECK_MS`, which spreads the clients too. A
+ * command must move on within five seconds, so half a second is left for a busy browser's late timers.
+ */
+const SILENCE_JITTER_MS = 250;
 /** The shortest and the longest wait between rounds, in milliseconds. */
 const FIRST_WAIT_MS = 250;
 const LONGEST_WAIT_MS = 30_000;

@@ -83,6 +83,7 @@ beforeEach(() => {
 
 afterEach(() => {
   game.close();
+  vi.restoreAllMocks();
   vi.unstubAllGlobals();
   vi.useRealTimers();
 });
@@ -218,6 +219,14 @@ describe("a gateway", () => {
     await vi.advanceTimersByTimeAsync(400);
     expect(sockets[0]?.closed).toBe(true);
     await vi.advanceTimersByTimeAsync(500);
+    expect(sockets).toHaveLength(2);
+  });
+
+  it("that is silent after a command is replaced within 4.5 s, with the latest check and the longest jitter", async () => {
+    vi.spyOn(Math, "random").mockReturnValue(0.999);
+    await vi.advanceTimersByTimeAsync(7_001);
+    void game.give(5, 6, { do: "claim" });
+    await vi.advanceTimersByTimeAsync(4_500);
     expect(sockets).toHaveLength(2);
   });
 
