@@ -167,7 +167,9 @@ pub async fn status(session: &Session<'_>) -> Result<(), Failure> {
     let led: Vec<String> = leads.iter().map(|(node, count)| format!("{node} leads {count}")).collect();
     let led = if led.is_empty() { String::new() } else { format!(" ({})", led.join(", ")) };
     let (with, total) = (shards.shards.len() - leaderless.len(), shards.shards.len());
-    lines.push(format!("shards  {with} of {total} have a leader{led}"));
+    // Shards that no node reports are not counted, so the total is known only if all land was seen.
+    let of_total = if unseen == 0 { format!(" of {total}") } else { String::new() };
+    lines.push(format!("shards  {with}{of_total} have a leader{led}"));
     if !leaderless.is_empty() {
         lines.push(format!("        without one: {}", text::abbreviated(&leaderless)));
     }
