@@ -18,7 +18,7 @@ pub enum TimerVerb {
         #[arg(value_parser = parse_player, id = "name", value_name = "PLAYER")]
         player: PlayerName,
     },
-    /// Make a timer due now
+    /// Make a timer due now; after a restore, it still waits for `icefarm timer release`
     #[command(after_help = "Example:\n  icefarm timer fire scrat build")]
     Fire {
         /// The player
@@ -59,7 +59,9 @@ async fn list(session: &Session<'_>, player: PlayerName) -> Result<(), Failure> 
         return stdout::json(&TimerList::from(&timers[..]));
     }
     if timers.is_empty() {
-        return stdout::text(&format!("{player} has no timers\n"));
+        let is_unknown = names::find(&session.client, player.as_str()).await.is_ok_and(|found| found.is_none());
+        let cause = if is_unknown { ": no player has that name" } else { "" };
+        return stdout::text(&format!("{player} has no timers{cause}\n"));
     }
 
     let head = ["timer", "due", "attempts", "arguments", "last failure"].map(str::to_owned).to_vec();

@@ -94,6 +94,7 @@ fn a_rejected_timer_names_its_cause_and_neither_it_nor_a_ban_stops_the_others() 
     });
     let table = cluster.cli().words("timer list sid").expect(0).stdout;
     assert!(["debt", "build", "this takes 1000"].iter().all(|word| table.contains(word)), "{table}");
+    assert_eq!(cluster.cli().words("timer list sdi").expect(0).stdout, "sdi has no timers: no player has that name\n");
     assert_eq!(sid.get("/v1/players/sid/timers").status, 403);
     assert_eq!(studio.post("/v1/players/sid/timers/other/fire", &json!({})).expect(409)["reason"], "no_such_timer");
 
