@@ -99,6 +99,19 @@ test(
   },
 );
 
+test("a player who returns without land gets the first steps again", EXTENDED, async ({ context }) => {
+  const first = await context.newPage();
+  await first.goto(cluster.at(1));
+  await enter(first, "granny");
+  await expect(first.locator("#guide")).toHaveAttribute("data-step", "claim");
+  await first.close();
+
+  const page = await context.newPage();
+  await page.goto(cluster.at(1));
+  await expect(page.locator("#guide")).toHaveAttribute("data-step", "claim");
+  await expect(page.locator("#guide")).toBeVisible();
+});
+
 test("the recovery code is offered after the first harvest, and the first drag leaves room", async ({ page }) => {
   await page.goto(`${cluster.at(1)}/#30730,8135,28`);
   await enter(page, "peaches");

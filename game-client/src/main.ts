@@ -751,7 +751,11 @@ async function begin(): Promise<void> {
       map.look({ x: own.x + 0.5, y: own.y + 0.5, z: BEGIN_Z });
       show(own);
       notices.inFront = true;
-    } else await lookAtLife();
+    } else {
+      const start = await lookAtLife();
+      // A player who left before the first claim gets the first steps again.
+      if (game.me && estate.chunks.length === 0) guide.start(start);
+    }
   }
   if (!known) play.hidden = false;
   if (login) {
