@@ -1,9 +1,10 @@
 //! A node's answers about who is online.
 
 use super::*;
+use wire::peer::ShardChange;
 use wire::presence::{MAX_QUESTIONS, PresenceAnswer, PresenceQuestion};
 use wire::stream::{Resume, StreamAsk, Subscribe, Topic};
-use world::{Command, PlayerName};
+use world::{Bucket, Command, PlayerName};
 
 fn name(name: &str) -> PlayerName {
     name.parse().unwrap()
@@ -97,4 +98,29 @@ fn a_client_that_lacks_a_replica_gets_the_shards_location_once_before_the_answer
 fn more_than_256_questions_are_refused() {
     let answer = ask(&mut world(true), vec![question(None); MAX_QUESTIONS + 1]);
     assert!(matches!(answer, AnswerBody::Refused(wire::Refusal::Invalid { .. })), "{answer:?}");
+}
+
+#[test]
+fn a_shard_does_not_answer_for_a_player_whom_a_split_has_moved() {
+    let mut nodes = world(true);
+    let leader = nodes.leader(SHARD).unwrap();
+    stream(&mut nodes, following(Slot::ZERO));
+
+    // A node ends a subscription with a push, which a busy node delays.
+    let field = nodes.claim(leader, 1)[0];
+    stream(&mut nodes, StreamAsk { seq: 2, ..streams::watch(field, Slot::ZERO) });
+    streams::make_busy(&mut nodes, leader, field);
+
+    let now = nodes.now();
+    let at = Bucket::of_player(nodes.host(N2).cluster.founding().seed, &name("scrat"));
+    nodes.host(leader).with_membership(|part, cx| part.change(now, None, SHARD, ShardChange::Split(at), cx));
+    while nodes.replica(N2).state().holds(at) {
+        assert!(nodes.now().mono < now.mono.plus(SECOND), "the split is not applied");
+        nodes.advance(MS);
+    }
+
+    // The parent no longer knows whether the player is invisible, although the subscription is still there.
+    let now = nodes.now();
+    assert!(nodes.host(N2).is_followed(now.mono, name("scrat")));
+    assert_eq!(online(&mut nodes), [false; 3]);
 }

@@ -18,7 +18,7 @@ fn pushes(nodes: &mut Nodes) -> Vec<Push> {
     nodes.answers.drain(..).filter_map(|(_, answer)| push(answer.body)).collect()
 }
 
-fn watch(field: FieldId, seen: Slot) -> StreamAsk {
+pub(super) fn watch(field: FieldId, seen: Slot) -> StreamAsk {
     let subscribe = Subscribe { id: 1, resume: Some(Resume { shard: SHARD, seen: (SHARD, seen) }) };
     StreamAsk { seq: 1, topics: vec![(Topic::Chunk(field.chunk()), Some(subscribe))], ..StreamAsk::default() }
 }
@@ -52,7 +52,7 @@ fn a_change_between_the_read_and_the_subscription_is_pushed_and_other_chunks_are
 }
 
 /// Exhausts the budget of immediate pushes with changes of a watched field, and takes the pushes.
-fn make_busy(nodes: &mut Nodes, leader: NodeId, field: FieldId) {
+pub(super) fn make_busy(nodes: &mut Nodes, leader: NodeId, field: FieldId) {
     (0..100).for_each(|_| change(nodes, leader, field));
     pushes(nodes);
     nodes.advance(16 * MS);
