@@ -1,6 +1,15 @@
 //! `cargo xtask drill`: runs random sequences of the runbook's procedures on real processes while players play, and compares the cluster
 //! with a model after each. A seed fixes the procedures and their interruptions, but not the timing of the processes.
 //!
+//! | seed | site |
+//! |---|---|
+//! | 1, 4, 7, ... | three nodes without zones |
+//! | 2, 5, 8, ... | four nodes in three zones |
+//! | 3, 6, 9, ... | six nodes in three regions, with `survive = "zone"`, on an emulated network |
+//! | even | the history service is two processes on PostgreSQL |
+//! | 1, 2, 5, 6, 9, ... | the archive is encrypted |
+//! | 5, 10, 15, ... | a player has the largest documents, also on every field of one chunk |
+//!
 //! | module | content |
 //! |---|---|
 //! | `dice` | the random choices of a seed |

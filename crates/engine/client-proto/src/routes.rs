@@ -1,5 +1,12 @@
 //! The shard map as this client knows it, with the presumed leader of each shard.
 //!
+//! A request for buckets that have moved is refused (`Moved`), and the client asks for their new shard. The client records the last slot that
+//! it has read from the parent, because a watch resumes from there in both shards. While the parent has no leader, any node that knows of the
+//! split answers `Moved`, so the child stays within reach.
+//!
+//! A session holds one slot per shard. Each read names the shards that the session has seen and that were since merged, and a replica answers
+//! only if it has applied those merges. Otherwise a lagging replica could show the land as it was before the split.
+//!
 //! Invariant: the rows cover every bucket exactly once, and each has a voter.
 
 use paxos::{NodeId, Slot};

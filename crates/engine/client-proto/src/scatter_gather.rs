@@ -1,4 +1,8 @@
 //! Scatter-gather reads: splits a read into one part for each shard, and merges the answers.
+//!
+//! The shards of a view answer at different moments, so the SDK repeats a strong view of several shards until no field has changed owner
+//! between two rounds. The view then shows every trade atomically, but can fail where owners change constantly (`being_traded`). A player's
+//! summary also takes two rounds, so that each acorn counts once.
 
 use crate::api::{Read, Success};
 use crate::packed_fields::PackedFields;

@@ -3,6 +3,9 @@
 //! A client waits briefly for that decision, so a healthy cluster writes no outbox. Otherwise the cheer is stored on this disk and on a
 //! peer's, and the answer names the disks that have it.
 //!
+//! Cheers form a grow-only set, so neither their order nor a repeat matters, and the outbox is kept when a rolled-back disk is emptied. A
+//! node without replicas asks a peer to store new cheers, so a drained node's outbox stays empty.
+//!
 //! Invariants: an answer names a disk only once the cheer is durable there; a durable cheer leaves the outbox only when it is decided.
 
 use crate::clock::{Micros, Mono};

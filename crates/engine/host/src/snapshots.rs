@@ -8,6 +8,13 @@
 //! The sender releases the checkpoint and the log a minute after the last request, because the store cannot reuse the
 //! space of changed pages while a checkpoint is pinned.
 //!
+//! * The snapshot is staged beside the existing data, and installed in one commit, which records its slot as the *base*. Log entries up to
+//!   the base may have been accepted but never chosen, so the node never sends them, even after a restart.
+//! * A full disk rolls back the parts that were not synced yet, and the transfer starts over. From then on the node syncs every part, so that
+//!   the installation can be retried with the space of the reserve.
+//! * A replica that catches up from the log meanwhile abandons the transfer: its next delta must follow its own checkpoint.
+//! * A leader fetches no snapshot. A replica that is elected while it installs one resigns.
+//!
 //! Invariant: parts are stored in the order of their keys, each once, and all from the same checkpoint.
 
 use crate::clock::{Micros, Mono};

@@ -6,6 +6,12 @@
 //! The record of a token goes once the token has expired or lost its key. The [`Horizon`] says which those are. It is a record too, so
 //! every copy prunes itself, however far behind it was. The record of a player stays: recovery codes depend on its generation, and never
 //! expire.
+//!
+//! A record expires by ticks, in case the leader's clock is ahead, and by the wall clock, in case the issuer's was. A node whose clock is
+//! more than a day behind accepts expired tokens, and then also pruned ones.
+//!
+//! The horizon also names the keys that the last rotation has dropped, and a node refuses their tokens even if its roster still trusts them.
+//! `admin rotate` reports a rotation to the list itself, because after a recovery the keyring does not show when a key began to sign.
 
 use crate::standing::{Deadline, PackedStanding};
 use crate::{Millis, PlayerName, Standing};

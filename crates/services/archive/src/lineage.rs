@@ -1,4 +1,6 @@
 //! Detects that a cluster has gone back to a copy of its disks. Its slots then get other values than those that a reader has fetched.
+//!
+//! The archiver and the history service take a new base if the cluster has gone back to a copy of its disks.
 
 use paxos::{Incarnation, NodeId};
 use placement::{Boot, BootHistory, PeerBoots};

@@ -4,6 +4,15 @@
 //! The crate has no clock, no socket and no randomness of its own: a [`Gateway`] supplies them. The simulator runs this code under those
 //! faults (`tools/sim/src/gateways`).
 //!
+//! No write spans two shards, so a gateway that dies or stalls can leave these records. None of them admits anybody to an account.
+//!
+//! | left | after | until |
+//! |---|---|---|
+//! | an account whose credentials nobody has | a registration that is not repeated with its key within ten minutes | an operator issues a token |
+//! | an account that its identity does not enter | a first login whose intent expires while a gateway is carrying it out | the same |
+//! | an identity's binding to a deleted account | a login that is interrupted during the deletion; below feature level 7, also a removal of all logins that supersedes an interrupted removal | the identity's next login |
+//! | an intent, with the name that it asked for | an interrupted first login | a login finds that the identity has no player |
+//!
 //! | module | contents |
 //! |---|---|
 //! | [`keys`] | the ids that all gateways derive from an idempotency key |

@@ -1,6 +1,9 @@
 //! `bench-gateway --sustain`: whether HTTP commands with idempotency keys hold their rate while the keys accumulate and expire.
 //!
 //! The players farm a fixed set of fields, so land does not add to the nodes' memory.
+//!
+//! The memory for each key and replica is the nodes' growth since the warm-up, divided by the commands of the last ten minutes and by three.
+//! It includes whatever else has grown, so subtract the figure of a run with `--no-idempotency-key`.
 
 use super::args::GatewayArgs;
 use super::connection::Headers;

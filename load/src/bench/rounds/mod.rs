@@ -1,6 +1,9 @@
 //! Whether the rounds of the history service and the archiver grow with the number of shards, in five emulated regions.
 //!
 //! `deployment` starts the cluster. `timing` observes the services from outside, so the benchmark also runs earlier releases.
+//!
+//! A round of the history service is the interval between two batches of events, with checkpoints and a pause of 25 ms.
+//! The archiver's is from `began_ms` to `ended_ms` of a restore point. If *machine busy* is near 1, lower `--rate`.
 
 mod deployment;
 mod timing;

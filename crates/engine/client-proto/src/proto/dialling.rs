@@ -2,6 +2,8 @@
 //!
 //! The embedder dials every node once, which yields its latency and its level. Routing treats an idle node like a connected one. A request
 //! for it waits for the welcome, and goes elsewhere if that is overdue. It has not been sent then, so it cannot have been applied.
+//!
+//! A standalone gateway sends heartbeats to all nodes, so it stays connected to them, and hears of a ban from any.
 
 use super::ClientProto;
 use crate::nodes::{Link, Nodes};

@@ -1,4 +1,7 @@
 //! Adds up the nodes' parts of the zoomed-out blocks. The nodes' shares cover every bucket exactly once.
+//!
+//! A node's *share* names the range of each shard that is assigned to it, so a split or a merge voids the share, and no bucket counts twice.
+//! A new subscription costs a request at each node that has a chunk of the block, so a gateway keeps it for a minute after the last viewer.
 
 use super::notice::TilesUpdate;
 use super::stream::Share;

@@ -2,6 +2,14 @@
 //!
 //! A *close* peer shares a shard with this node, or one of the two runs the controller. It is probed in every round. A *far* peer is
 //! probed in one round of [`FAR_ROUNDS`], and whenever there is a reason to check it.
+//!
+//! A far peer is probed in the next round, and then until it answers or times out, if:
+//!
+//! * a close peer has timed out or come back, because this node may be cut off;
+//! * another node reports that it has lost or regained the far peer;
+//! * a payment or an errand to the peer is unanswered;
+//! * the peer has reconnected, or sends a frame while it is suspected;
+//! * this node's feature levels have changed, or its wall clock and monotonic clock have diverged.
 
 use crate::clock::Mono;
 use paxos::NodeId;

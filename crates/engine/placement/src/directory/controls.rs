@@ -1,4 +1,7 @@
 //! What the directory has from feature level 6 on: pins, the pause of balancing, stored settings and rolling restarts.
+//!
+//! An operator's change that goes directly to a shard's leader bypasses the directory, yet must pin the shard. So that node repeats the
+//! change and its time in its reports to the controller, and the directory ignores a change from before the shard's last unpin.
 
 use super::{Directory, Duty, JobId, Move, OrderError, Task};
 use crate::homes::{Home, HomeSource};

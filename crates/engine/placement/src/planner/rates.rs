@@ -3,6 +3,9 @@
 //! A node is relieved once its rate is a fifth above the mean, until it is at most a tenth above. No other pass takes a node beyond that
 //! tenth. The gap between the two marks exceeds the noise of the rates, so a steady load moves nothing twice. For the same reason, only a
 //! node that is a fifth below the mean gets a busy shard for leading few shards.
+//!
+//! To keep shards from moving back and forth, every shard's rate must have been measured for 15 s, and a busy shard does not return to its
+//! former leader for ten minutes.
 
 use super::{Balancing, Limits, Planner, ShardState};
 use crate::directory::{HOME, Reason};

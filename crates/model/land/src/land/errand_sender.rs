@@ -1,4 +1,8 @@
 //! The sending end of [errands](intershard::errand), on the player's shard: numbers them, escrows their acorns, and processes their reports.
+//!
+//! Each errand carries the player's low-water mark, the lowest errand number whose report may still be needed. The receiver drops the reports
+//! below the mark, and never runs those errands again. The mark and the last reports never expire: they stop a late duplicate, and are a
+//! recovery's evidence. Only a player's deletion drops some, from level 6, and leaders then refuse that player's errands.
 
 use super::Land;
 use super::borrows::{ActivitiesMut, ActivitiesRef};

@@ -2,6 +2,10 @@
 //!
 //! A shard map only learns, and never takes a split or a merge back. So a lost merge is repeated, and the child of a lost split counts as
 //! merged again.
+//!
+//! A client forgets all splits and merges when it sees the jump in a configuration number, but its session may still name the child of a
+//! lost split. A replica cannot tell that split from one that it has yet to apply, and would wait for it. So in a restored or recovered
+//! shard the leader answers such a session's reads, after a quorum has confirmed its read index.
 
 use super::assessment::Assessment;
 use super::settlement::LossReport;

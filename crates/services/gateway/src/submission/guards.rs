@@ -1,6 +1,9 @@
 //! Submits players' commands, each with the game server's verdict if its verb has a guard.
 //!
 //! A refused command is submitted too. Only its shard knows whether it is the retry of a command that has taken effect.
+//!
+//! Only a gateway's token may send a verdict, and the shard rejects a guarded verb without one. So neither a QUIC client nor a gateway with
+//! old rules gets around a guard.
 
 use crate::game_server::{GameServer, RequestKind, Topic, parse, shortened};
 use client::{Error, Player, Reply, Submission};
