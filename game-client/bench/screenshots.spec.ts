@@ -26,6 +26,8 @@ test("the game at a glance", async ({ browser }) => {
       phone: await sitAs(phone, cluster, 1, player, "#31516,10784,48"),
     };
 
+    await pages.game.locator("#talk").click();
+    await expect(pages.game.locator("#chat .line")).not.toHaveCount(0);
     await grow();
     await pages.game.waitForTimeout(1_500);
     for (const [name, page] of Object.entries(pages))

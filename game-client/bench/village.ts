@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
 import type { Cluster } from "../e2e/cluster.ts";
 import { Farmer, type Spot } from "../e2e/farmer.ts";
-import { Service } from "../packages/sdk/src/index.ts";
+import { Channels, Service } from "../packages/sdk/src/index.ts";
 
 const RIPENS_S = 150;
 
@@ -94,6 +94,15 @@ const PLANS: readonly Plan[] = [
   },
 ];
 
+/** What the farmers have said in the town's chat. */
+const TALK = [
+  ["brooke", "My ice lilies are ripe. Does anybody need some for an order?"],
+  ["louis", "Yes! I’ll trade you the moss by the burrow."],
+  ["eddie", "The hot spring is finished. It warms your fields too, Scrat."],
+  ["scrat", "Thanks! I’ll tend your berries tonight."],
+  ["ellie", "Two more kinds of buildings, and we are a town."],
+] as const;
+
 export interface Village {
   readonly player: Farmer;
   /** Sows the crops, and returns as soon as each is at its stage. */
@@ -106,6 +115,11 @@ export async function settle(cluster: Cluster): Promise<Village> {
   const farms = await Promise.all(PLANS.map((plan) => build(cluster, bank, plan)));
   const [first] = farms;
   if (!first) throw new Error("there are farms");
+
+  for (const [name, text] of TALK) {
+    const token = farms.find(({ farmer }) => farmer.name === name)?.farmer.token ?? "";
+    await new Channels({ gateways: [cluster.at(1)], token }).post({ name: "town", chunk: [492, 168] }, { text });
+  }
   return { player: first.farmer, grow: () => grow(farms) };
 }
 
