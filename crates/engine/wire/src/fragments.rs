@@ -2,6 +2,8 @@
 //!
 //! A fragment is a slice of the encoded [`SnapshotPart`]. Each has a request and a time-out of its own, so a transfer needs no more
 //! bandwidth than one of ordinary parts.
+//!
+//! A recovery installs every part in fragments of 128 KiB.
 
 use crate::codec::{self, CodecError};
 use crate::peer::SnapshotPart;

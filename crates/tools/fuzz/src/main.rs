@@ -16,6 +16,9 @@
 //! begin as valid values, and because checksums and signatures are computed after the mutation.
 //!
 //! Each target runs in a child process, since a stack overflow or a failed allocation aborts and cannot be caught.
+//!
+//! The guided corpus, and the input of a target that hangs, are in `target/debug/fuzz-inputs`. A name such as `etcd-13560-...` in
+//! `regressions` cites another project's bug.
 
 #![cfg_attr(feature = "guided", no_main)]
 

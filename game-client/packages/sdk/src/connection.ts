@@ -62,7 +62,8 @@ export interface ConnectionOptions extends AreaOptions {
   readonly nearestRegion?: boolean;
   /**
    * Asks for `fresh` only with pongs and changes, and while a bound is poor, so that an idle client costs the gateway almost nothing. It
-   * then notices a frozen gateway within 25 s, or within 4 s of its next message. Off by default.
+   * then notices a frozen gateway within 25 s, or within 4 s of its next message. Add the time since the last `fresh`, by `steadyNow()`, to its
+   * bounds. Off by default.
    */
   readonly quiet?: boolean;
   /**

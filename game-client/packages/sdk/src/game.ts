@@ -486,7 +486,7 @@ export class Game extends Emitter<Events> {
     return cheered;
   }
 
-  /** How many players are known to have cheered a field: the highest count seen, and so a lower bound. */
+  /** The highest count of a field's cheers seen in this cluster, so a lower bound. Beyond 131,072 fields, those out of view are forgotten. */
   cheers(x: number, y: number): number {
     return this.#cheers.at(x, y);
   }

@@ -162,6 +162,7 @@ export class History {
   /**
    * Those of `players` who have a score, the best first, with their ranks in the whole ranking. Names must be exact. Each 100 names take a
    * request, so their ranks may be of different moments; `players` and `cursor` are those of the first. An older gateway answers 400.
+   * Invalid names, such as those with `/`, are skipped.
    */
   async among(board: AnyBoard, players: readonly string[], query: AnyRankingQuery = {}): Promise<RankingAnswer> {
     const names = [...new Set(players)].filter(fitsAmong);

@@ -10,6 +10,9 @@
 //! | `viewer` | a WebSocket that notes when each change arrives |
 //! | `monitor` | what an operator sees: `admin status`, `/readyz` and `/metrics` |
 //! | `report` | the figures, their limits and their tables |
+//!
+//! A disk that is to be full is filled again whenever its node does not report that, and a burst of claims uses up what the node has
+//! allocated. With `--data DIR`, `DIR/KIND/scrapes` keeps `/metrics` of every fifth second; the fault begins at second 5.
 
 mod kinds;
 mod monitor;

@@ -12,7 +12,7 @@ use world::{Block, Bucket, Zoom};
 
 /// The pause before a failed subscription is placed again. A lookup usually returns within it.
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
-/// A larger share does not fit into a frame.
+/// A larger share does not fit into a frame, so a gateway polls instead.
 const MAX_SHARE: usize = 16_384;
 
 impl Subscriptions {

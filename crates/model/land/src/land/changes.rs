@@ -3,6 +3,9 @@
 //! A change of a single holder is one step of one shard. A change of a player and a second holder begins at the player's shard, which
 //! checks its part, escrows the charge and the payment, and locks the documents. One errand lets the second shard decide, and the report commits or releases
 //! the player's part. The second shard locks nothing, and waits for no lock of a change, so there are no deadlocks.
+//!
+//! The journal records a service's change when the errand's report arrives. Until then the pending errand deduplicates the key, and a repeat
+//! is told to retry.
 
 use super::Land;
 use super::borrows::ActivitiesRef;

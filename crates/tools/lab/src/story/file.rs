@@ -1,4 +1,28 @@
-//! Reads and checks a story file. `docs/lab.md` describes the format.
+//! Reads and checks a story file. `docs/lab.md` has an example. Times are in message delays.
+//!
+//! | key | default | meaning |
+//! |---|---|---|
+//! | `title`, `about` | | text above the table |
+//! | `f` | 1 | the failures to tolerate, 1 or 2 |
+//! | `nodes` | as each protocol needs | 2 to 7 |
+//! | `weights` | `[2, 1, 1, ...]` | for the weighted protocols; a quorum has more than half of the total |
+//! | `timeout` | 10 | for retries, the failure detector and players |
+//! | `retries` | 5 | how often each node may time out, from 0 to 50; a request, a decision or the end of a fault resets the count |
+//! | `backoff` | `"staggered"` | how time-outs grow: `"staggered"`, `"none"` or `"random"`, which `Backoff` defines |
+//! | `jitter` | 0 | each message takes up to this much longer |
+//! | `until` | | cuts the run off at this time; no run has more than 5,000 steps |
+//! | `[[request]]` | | Up to 16 requests, one for each `player`. A name is any text of up to 30 bytes, and protocols break ties alphabetically. |
+//! | `field` | 1 | which field a request is for; only Multi-Paxos and Raft can play a story with several |
+//! | `[[message]]` | | Up to 100 rules. Each selects one message `from` a node `to` another, and has one of `drop = true`, `delay = 2` (added to the usual delay) and `deliver_at = 7` (in spite of losses and partitions) |
+//! | `label`, `nth` | any, 1 | the message's first words in the diagram, such as `"accept Sid"`, and which of the matching messages is meant |
+//! | `[[fault]]` | | up to 16 faults, each with one of `crash = "n1"`, `pause = "n1"`, `partition = ["n1", "n2"]` (one side) and `loss_percent = 30` |
+//! | `at` or `after` | `at = 0` | A fault starts at a time, or after this many actions of its node (in a partition, the lowest that it lists). `after = "each"` plays one run for each number of actions, up to 200. |
+//! | `lasts` | for ever | how long a fault lasts; a crashed node restarts with only what it has synced |
+//! | `[[liar]]` | | `node` tells the nodes in `deceives` that its messages name the player `says` |
+//! | `[expect]` | all protocols, unchecked | for each outcome, the protocols that should end that way; these are the table's rows |
+//!
+//! Handling an event is one action and sending a message is another, so a fault can start in the middle of a broadcast. It is an error if a
+//! protocol never sends the message that a `[[message]]` selects.
 
 use super::{
     Backoff, Delays, Fault, FaultKind, Liar, MessageRule, Outcome, Request, Start, Story, Timing, Treatment,
