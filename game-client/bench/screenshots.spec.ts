@@ -23,7 +23,7 @@ test("the game at a glance", async ({ browser }) => {
     });
     const pages = {
       game: await sitAs(desktop, cluster, 1, player, "#31517,10784,54"),
-      phone: await sitAs(phone, cluster, 1, player, "#31516,10784,48"),
+      phone: await sitAs(phone, cluster, 1, player, "#31516,10785,44"),
     };
 
     await pages.game.locator("#talk").click();
@@ -55,16 +55,19 @@ test("screenshots", async ({ browser }) => {
     }
     // The village grows.
     await page.waitForTimeout(60_000);
+    await page.addLocatorHandler(page.getByRole("button", { name: "Got it" }), (button) => button.click());
+    await page.locator("#map").press("Escape");
     for (const [nth, zoom] of ZOOMS.entries()) {
       await page.evaluate((zoom) => {
         location.hash = `#694244,481645,${zoom}`;
       }, zoom);
       await page.waitForTimeout(6_000);
+      // An assertion runs the handler, which closes the notice of a new rank.
+      await expect(page.locator("#map")).toBeVisible();
       await page.screenshot({ path: to(`zoom-${nth + 1}`), type: "jpeg", quality: 84 });
     }
     await page.goto(`${cluster.at(1)}/console`);
     await page.waitForTimeout(4_500);
-    await page.locator("svg.shards rect").nth(5).click();
     await page.screenshot({ path: to("console"), type: "jpeg", quality: 84 });
     await context.close();
   } finally {

@@ -96,11 +96,9 @@ const PLANS: readonly Plan[] = [
 
 /** What the farmers have said in the town's chat. */
 const TALK = [
-  ["brooke", "My ice lilies are ripe. Does anybody need some for an order?"],
-  ["louis", "Yes! I’ll trade you the moss by the burrow."],
-  ["eddie", "The hot spring is finished. It warms your fields too, Scrat."],
-  ["scrat", "Thanks! I’ll tend your berries tonight."],
-  ["ellie", "Two more kinds of buildings, and we are a town."],
+  ["eddie", "My hot spring is finished!"],
+  ["scrat", "I’ll tend your berries."],
+  ["ellie", "Soon we’ll be a town."],
 ] as const;
 
 export interface Village {
