@@ -130,10 +130,12 @@ impl From<&DocumentPage> for DocumentList {
 }
 
 /// A player's document in a list.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, TS)]
 pub struct PlayerDocument {
     collection: String,
     player: String,
+    /// The player's name again, so that a program can read both kinds of collections alike.
+    key: String,
     #[serde(flatten)]
     document: Document,
 }
@@ -141,12 +143,13 @@ pub struct PlayerDocument {
 impl PlayerDocument {
     /// The document of `player`.
     pub fn new(player: world::PlayerName, document: &world::Document) -> Self {
-        Self { collection: document.collection.into(), player: player.to_string(), document: document.into() }
+        let player = player.to_string();
+        Self { collection: document.collection.into(), key: player.clone(), player, document: document.into() }
     }
 }
 
 /// A page of a collection on players.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, TS)]
 pub struct PlayerDocumentList {
     /// In no meaningful order. Any page may be short, or empty.
     documents: Vec<PlayerDocument>,

@@ -1877,6 +1877,10 @@ export type PlayerCheer = { x: number, y: number, time_ms: number, };
  */
 export type PlayerDocument = { collection: string, player: string, 
 /**
+ * The player's name again, so that a program can read both kinds of collections alike.
+ */
+key: string, 
+/**
  * Any JSON; `null` after a removal. Over the WebSocket it is the JSON's text.
  */
 value: unknown, 

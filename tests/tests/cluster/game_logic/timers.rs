@@ -192,6 +192,7 @@ fn a_service_pages_through_all_players_and_their_documents() {
     };
     assert_eq!(list("/v1/players", "players", "name"), names);
     assert_eq!(list("/v1/data/pack", "documents", "player"), names[..10]);
+    assert_eq!(list("/v1/data/pack", "documents", "key"), names[..10]);
     assert_eq!(players[0].get("/v1/players").status, 403);
 
     let printed = cluster.cli().words("players").expect(0).stdout;

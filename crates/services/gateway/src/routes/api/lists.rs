@@ -15,27 +15,20 @@ use axum::Extension;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use shares::CallerId;
 use std::fmt::Display;
 use std::str::FromStr;
 use std::sync::Arc;
-use utoipa::openapi::schema::AnyOfBuilder;
-use utoipa::openapi::{Ref, RefOr, Schema};
-use utoipa::{IntoParams, PartialSchema, ToSchema};
 use world::rules::logic::HolderKind;
 
 const DEFAULT_LISTED: u32 = 100;
 
 /// A page of a list.
-#[derive(Clone, Debug, Deserialize, IntoParams)]
+#[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[into_params(parameter_in = Query)]
 pub struct ListParams {
-    /// The `next` of the previous page
     after: Option<String>,
-    /// The most entries: 100 by default, and up to 200 documents or 1,000 players
-    #[param(minimum = 1, maximum = 1_000)]
     limit: Option<u32>,
 }
 
@@ -46,34 +39,12 @@ impl ListParams {
     }
 }
 
-/// A page of a collection on keys, or on players.
-#[derive(Serialize)]
-#[serde(untagged)]
-enum CollectionPage {
-    OnKeys(DocumentList),
-    OnPlayers(PlayerDocumentList),
-}
-
-/// An empty page fits both kinds, which the derived `oneOf` would forbid.
-impl PartialSchema for CollectionPage {
-    fn schema() -> RefOr<Schema> {
-        let [on_keys, on_players] = [DocumentList::name(), PlayerDocumentList::name()].map(Ref::from_schema_name);
-        Schema::AnyOf(AnyOfBuilder::new().item(on_keys).item(on_players).build()).into()
-    }
-}
-
-impl ToSchema for CollectionPage {
-    fn schemas(schemas: &mut Vec<(String, RefOr<Schema>)>) {
-        schemas.push((DocumentList::name().into(), DocumentList::schema()));
-        schemas.push((PlayerDocumentList::name().into(), PlayerDocumentList::schema()));
-        DocumentList::schemas(schemas);
-        PlayerDocumentList::schemas(schemas);
-    }
-}
-
 /// A page of all players, for a service that may `read`.
 #[utoipa::path(
-    get, path = "/v1/players", operation_id = "listPlayers", tag = "services", security(("token" = [])), params(ListParams),
+    get, path = "/v1/players", operation_id = "listPlayers", tag = "services", security(("token" = [])), params(
+        ("after" = Option<String>, Query, description = "The `next` of the previous page"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 1000, description = "The most players; 100 by default"),
+    ),
     responses((status = 200, description = "The page.", body = PlayerList), ServiceErrors, CommonErrors)
 )]
 pub async fn players(
@@ -90,11 +61,15 @@ pub async fn players(
     Ok(no_store(StatusCode::OK, &PlayerList::from(&client.list_players(after, limit).await?)))
 }
 
-/// A page of a collection on keys or on players, for a service that may `read`.
+/// A page of a collection on keys or on players, for a service that may `read`. On players, each `key` is a player's name.
 #[utoipa::path(
     get, path = "/v1/data/{collection}", operation_id = "listDocuments", tag = "documents", security(("token" = [])),
-    params(CollectionPath, ListParams),
-    responses((status = 200, description = "The page.", body = CollectionPage), DocumentErrors, CommonErrors)
+    params(
+        CollectionPath,
+        ("after" = Option<String>, Query, description = "The `next` of the previous page"),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 200, description = "The most documents; 100 by default"),
+    ),
+    responses((status = 200, description = "The page.", body = DocumentList), DocumentErrors, CommonErrors)
 )]
 pub async fn documents(
     State(cluster): State<Arc<Cluster>>,
@@ -108,15 +83,16 @@ pub async fn documents(
     let client = cluster.fan_out_client(None)?;
     let admit = || limits.land_scans.admit(CallerId::at(peer.0), client.founding_shards());
 
-    let page = if let Ok(collection) = known_collection(&client.rules(), HolderKind::Player, &name) {
+    if let Ok(collection) = known_collection(&client.rules(), HolderKind::Player, &name) {
         let (after, limit) = params.parse()?;
         admit().await?;
-        CollectionPage::OnPlayers((&client.list_player_documents(collection, after, limit).await?).into())
+        let page = client.list_player_documents(collection, after, limit).await?;
+        Ok(no_store(StatusCode::OK, &PlayerDocumentList::from(&page)))
     } else {
         let collection = known_collection(&client.rules(), HolderKind::Key, &name)?;
         let (after, limit) = params.parse()?;
         admit().await?;
-        CollectionPage::OnKeys((&client.list_documents(collection, after, limit).await?).into())
-    };
-    Ok(no_store(StatusCode::OK, &page))
+        let page = client.list_documents(collection, after, limit).await?;
+        Ok(no_store(StatusCode::OK, &DocumentList::from(&page)))
+    }
 }
