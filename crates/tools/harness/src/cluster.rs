@@ -1,5 +1,6 @@
 //! A cluster of real node processes on this machine, supervised by `icefarm up` or started one by one.
 
+use crate::process::deliver;
 use crate::{Error, Ports, Process, Signal, poll, procfs, read, signal};
 use paxos::NodeId;
 use std::collections::BTreeMap;
@@ -210,7 +211,7 @@ impl Cluster {
 
     /// Sends a signal to a running node; returns at once.
     pub fn signal(&self, node: NodeId, with: Signal) -> Result<(), Error> {
-        signal(self.pid(node)?, with)
+        deliver(self.pid(node)?, with)
     }
 
     /// Sends SIGTERM or SIGKILL to running nodes at once, and waits until they have ended.

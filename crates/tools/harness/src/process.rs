@@ -1,6 +1,6 @@
 //! A child process whose output is captured.
 
-use crate::{Error, Signal, poll};
+use crate::{Error, Signal, poll, procfs};
 use rustix::process::{Pid, kill_process};
 use std::io::{self, Read};
 use std::process::{Child, Command, ExitStatus, Stdio};
@@ -83,7 +83,7 @@ impl Process {
     /// Sends the process a signal, unless it has ended: its id may belong to another process by now.
     pub fn signal(&mut self, with: Signal) {
         if self.status().is_none() {
-            let _ = signal(self.pid(), with);
+            let _ = deliver(self.pid(), with);
         }
     }
 
@@ -119,6 +119,18 @@ pub fn signal(pid: u32, with: Signal) -> Result<(), Error> {
     let target = i32::try_from(pid).ok().and_then(Pid::from_raw).ok_or(io::ErrorKind::InvalidInput.into());
     let sent: io::Result<()> = target.and_then(|target| Ok(kill_process(target, with)?));
     sent.map_err(Error::io(format!("signal process {pid}")))
+}
+
+/// Sends a signal, and after SIGSTOP waits until the process has stopped. The kernel gives the signal to one thread, and the other threads
+/// keep serving until that one is scheduled.
+pub(crate) fn deliver(pid: u32, with: Signal) -> Result<(), Error> {
+    signal(pid, with)?;
+    if with != Signal::STOP {
+        return Ok(());
+    }
+    poll(&format!("process {pid} has stopped"), Duration::from_mins(1), || {
+        if procfs::is_stopped(pid) { Ok(()) } else { Err("a thread runs".to_owned()) }
+    })
 }
 
 /// An output stream that a thread drains, so that the process never blocks on a full pipe.
@@ -161,6 +173,17 @@ mod tests {
         assert!(matches!(&late, Error::TimedOut { last, .. } if last.contains("ready")), "{late}");
         let pid = server.pid();
         drop(server);
-        assert!(!crate::procfs::is_running(pid));
+        assert!(!procfs::is_running(pid));
+    }
+
+    #[test]
+    fn a_process_has_stopped_when_sigstop_returns() {
+        let mut process = Process::spawn("yes", Command::new("sh").args(["-c", "exec yes >/dev/null"])).unwrap();
+        for _ in 0..20 {
+            process.signal(Signal::STOP);
+            assert!(procfs::is_stopped(process.pid()));
+            process.signal(Signal::CONT);
+            assert!(!procfs::is_stopped(process.pid()));
+        }
     }
 }

@@ -9,10 +9,17 @@ use std::path::{Path, PathBuf};
 /// Whether a process exists and has not ended. A zombie counts as running while one of its threads is still in a sync, because that
 /// keeps its files and their locks open.
 pub fn is_running(pid: u32) -> bool {
-    fs::read_dir(format!("/proc/{pid}/task")).into_iter().flatten().flatten().any(|thread| {
-        let stat = fs::read_to_string(thread.path().join("stat")).unwrap_or_default();
-        !matches!(fields(&stat).next(), Some("Z" | "X") | None)
-    })
+    thread_states(pid).any(|state| !matches!(state, 'Z' | 'X'))
+}
+
+/// Whether every thread of a process has been stopped by a signal, or has ended.
+pub(crate) fn is_stopped(pid: u32) -> bool {
+    thread_states(pid).all(|state| matches!(state, 'T' | 'Z' | 'X'))
+}
+
+fn thread_states(pid: u32) -> impl Iterator<Item = char> {
+    let threads = fs::read_dir(format!("/proc/{pid}/task")).into_iter().flatten().flatten();
+    threads.filter_map(|thread| fields(&fs::read_to_string(thread.path().join("stat")).ok()?).next()?.chars().next())
 }
 
 /// The user and system CPU time of a process, in seconds.
