@@ -79,7 +79,7 @@ Ice Age Farmland: set up, run, test.
                                     split, festival, sockets, slice, large-gateway, memory-limit; in the simulator: slas, nodes.
                                     `bench WHAT --help` says what each does.
                                     --tuning, here and for `load`: an optimized build that follows an edit within minutes
-  cargo xtask figures [RUN ...]     measure every published figure on one build, and write the tables: 95 minutes, as root, on an
+  cargo xtask figures [RUN ...]     measure every published figure on one build, and write the tables: two hours, as root, on an
                                     idle machine; if interrupted, the next run continues; the RUNs are measured again in any case
   cargo xtask load PROFILE [ARGS]   run a load profile against a cluster; see load/profiles: village, claims,
                                     contest, day. `load village --help` says what else it takes
