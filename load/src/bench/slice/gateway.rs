@@ -34,8 +34,8 @@ const CONNECTIONS: u32 = 512;
 /// The latency includes the driver's, which has one core for the pages and all other servers.
 const MAX_P99_MS: f64 = 1_000.0;
 const AREAS_PER_GATEWAY: u32 = 280;
-/// Idle players act at this part of the crowd's pace.
-pub const IDLE_PACE: f64 = 0.125;
+/// Idle players act at one of these parts of the crowd's pace. The slowest needs the most sockets.
+pub const IDLE_PACES: [f64; 3] = [0.125, 0.25, 0.5];
 
 /// With a `pace` below 1, the share has more sockets, whose players act more slowly.
 pub async fn run(size: Size, pace: f64, time: Duration) -> Result<Sample, Failure> {

@@ -49,6 +49,7 @@ const FIRST_HISTORY_PLAYERS: f64 = 31_250.0;
 /// A node batches, so it may hold much more on a busy machine. Small steps of its share find its capacity.
 const NODE_STEP: f64 = 0.25;
 const FIRST_THROTTLED_SHARE: f64 = 0.375;
+const FIRST_GATEWAY_SHARE: f64 = 1.0 / 32.0;
 /// Worlds with few links: a quiet one, and a busy one.
 const SMALL_WORLDS: [Size; 2] =
     [Size { players: 1_500, nodes: 4, gateways: 3 }, Size { players: 20_000, nodes: 3, gateways: 4 }];
@@ -140,9 +141,8 @@ async fn measure(args: &SliceArgs) -> Result<Measurements, Failure> {
     let history =
         runs.series(Server::History, (FIRST_HISTORY_PLAYERS / f64::from(args.size.players)).min(0.25)).await?;
 
-    let mut gateway = runs.series(Server::Gateway, 1.0 / 32.0).await?;
-    // Idle players let the driver hold all the sockets that the machine allows.
-    gateway.others.push(runs.one(Run { pace: gateway::IDLE_PACE, ..runs.slice(Server::Gateway, 1.0 / 32.0) }).await?);
+    let mut gateway = runs.series(Server::Gateway, FIRST_GATEWAY_SHARE).await?;
+    gateway.others.push(runs.most_sockets(&mut gateway.failed).await?);
     for size in SMALL_WORLDS {
         gateway.others.push(runs.one(Run { size, ..runs.slice(Server::Gateway, 1.0) }).await?);
     }
@@ -257,6 +257,19 @@ impl Runs {
             }
         }
         Ok(held)
+    }
+
+    /// A gateway with idle players, and as many sockets as this machine holds. Adds the runs with more to `failed`.
+    async fn most_sockets(&mut self, failed: &mut Vec<Sample>) -> Result<Sample, Failure> {
+        for pace in gateway::IDLE_PACES {
+            let sample = self.attempt(Run { pace, ..self.slice(Server::Gateway, FIRST_GATEWAY_SHARE) }).await?;
+            if sample.is_held {
+                return Ok(sample);
+            }
+            failed.push(sample);
+        }
+        let why = failed.last().map(Sample::verdict).unwrap_or_default();
+        Err(Missed(format!("this machine holds no gateway with idle players: {why}")).into())
     }
 
     /// The runs from the `first` share upwards. If fewer than three of them hold, it adds smaller ones.

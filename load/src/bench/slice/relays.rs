@@ -15,7 +15,9 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 use tokio::task::{JoinSet, spawn_local};
-use transport::{ClientEndpoint, ClientReceiver, ClusterCa, ConnId, Event, EventReceiver, Transport, TransportConfig};
+use transport::{
+    ClientEndpoint, ClientReceiver, ClientSender, ClusterCa, ConnId, Event, EventReceiver, Transport, TransportConfig,
+};
 use wire::stream::Topic;
 use wire::{Answer, AnswerBody, Greeting, Request, RequestBody, Welcome};
 
@@ -78,7 +80,8 @@ impl Relays {
             tasks.spawn_local(async move {
                 tokio::time::sleep(START_INTERVAL * nth).await;
                 let (transport, events) = Transport::bind(config)?;
-                shared.forward_requests(transport, events).await
+                shared.forward_requests(transport, events).await;
+                Ok(())
             });
         }
         Ok(Self { nodes, shared, tasks })
@@ -110,21 +113,15 @@ impl Relays {
 }
 
 impl Shared {
-    async fn forward_requests(self: Rc<Self>, transport: Transport, mut events: EventReceiver) -> Result<(), Failure> {
+    async fn forward_requests(self: Rc<Self>, transport: Transport, mut events: EventReceiver) {
         let mut senders = BTreeMap::new();
         while let Some(event) = events.recv().await {
             match event {
-                // The gateway may dial twice, and greets on the connection that it keeps.
                 Event::ClientFrame { conn, frame } => {
-                    if let Entry::Vacant(entry) = senders.entry(conn) {
-                        let (sender, receiver) = self.upstream.connect(self.real_address, REAL).await?.split();
-                        entry.insert(sender);
-                        spawn_local(self.clone().forward_answers(receiver, transport.clone(), conn));
-                        self.unconnected.borrow_mut().remove(&transport.me());
-                        self.last_connected.set(Instant::now());
+                    // On a full machine the real node may answer too late. The stand-in stays, because no other has its shards.
+                    if let Err(error) = self.forward_request(&transport, senders.entry(conn), frame).await {
+                        transport.abort_client(conn, &error.to_string());
                     }
-                    self.count(&frame);
-                    senders[&conn].send(frame)?;
                 }
                 Event::ClientDown { conn, .. } => {
                     if let Some(sender) = senders.remove(&conn) {
@@ -134,7 +131,27 @@ impl Shared {
                 _ => {}
             }
         }
-        Ok(())
+    }
+
+    /// The first frame opens the connection to the real node. The gateway may dial twice, and greets on the connection that it keeps.
+    async fn forward_request(
+        self: &Rc<Self>,
+        transport: &Transport,
+        sender: Entry<'_, ConnId, ClientSender>,
+        frame: Bytes,
+    ) -> Result<(), Failure> {
+        let sender = match sender {
+            Entry::Occupied(entry) => entry.into_mut(),
+            Entry::Vacant(entry) => {
+                let (sender, receiver) = self.upstream.connect(self.real_address, REAL).await?.split();
+                spawn_local(self.clone().forward_answers(receiver, transport.clone(), *entry.key()));
+                self.unconnected.borrow_mut().remove(&transport.me());
+                self.last_connected.set(Instant::now());
+                entry.insert(sender)
+            }
+        };
+        self.count(&frame);
+        Ok(sender.send(frame)?)
     }
 
     async fn forward_answers(
