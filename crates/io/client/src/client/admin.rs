@@ -215,7 +215,11 @@ impl Client {
         };
         let why = match tokio::time::timeout(timeout, asked).await {
             Ok(Some(answer)) => return answer,
-            Ok(None) => self.connection_errors().remove(&node).unwrap_or_else(|| "not connected".to_owned()),
+            Ok(None) => {
+                // A gateway asks every node each second, so copying all errors would take quadratic time during an outage.
+                let errors = self.inner.shared.connection_errors.lock().unwrap_or_else(PoisonError::into_inner);
+                errors.get(&node).cloned().unwrap_or_else(|| "not connected".to_owned())
+            }
             Err(_) => format!("no answer within {timeout:?}"),
         };
         Err(Unanswered::Unreachable(why))
